@@ -1,5 +1,5 @@
-// Package kv is for users who send commands to an embedded node, or run its key-value store
-// themselves. The store is the state machine that the cluster replicates. It implements etcd's data
+// Package kv lets you send commands to an embedded node, or run its key-value store
+// yourself. The store is the state machine that the cluster replicates. It implements etcd's data
 // model and executes one chosen command at a time, deterministically. The code that feeds a [Store]
 // its commands and supplies time and I/O is called the driver. A "pair" is a key with its value.
 //

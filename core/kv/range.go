@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"math"
+	"math/bits"
 	"slices"
 )
 
@@ -43,11 +44,13 @@ func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 	}
 
 	descending := q.isDescendingByKey()
+	scanned := 0
 	s.keys.walk(q.Key, q.End, &keyRangeWalker{
 		descending:  descending,
 		skipSubtree: func(t *subtreeStats, _ bool) bool { return q.skipsSubtree(t, at) },
 		visit: func(chains []versionChain) bool {
 			for i := range chains {
+				scanned++
 				if descending {
 					i = len(chains) - 1 - i
 				}
@@ -58,6 +61,7 @@ func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 			return true
 		},
 	})
+	s.noteScanned(scanned)
 }
 
 // skipsSubtree reports whether a scan for r can leave out the subtree with these stats.
@@ -87,7 +91,9 @@ func (s *Store) runRange(q *Range, out *Response) {
 // countKeys returns the number of keys that the range of q had at a revision.
 func (s *Store) countKeys(q *Range, rev int64) (n int64) {
 	if len(q.End) > 0 {
-		n, _ = s.keys.countLiveKeys(q.Key, q.End, rev, math.MaxInt)
+		var budgetLeft int
+		n, budgetLeft = s.keys.countLiveKeys(q.Key, q.End, rev, math.MaxInt)
+		s.noteScanned(math.MaxInt - budgetLeft)
 	} else if s.keys.find(q.Key).atRevision(rev) != nil {
 		n = 1
 	}
@@ -146,6 +152,7 @@ func (s *Store) eachSortedResult(
 		var bound *keyVersion // the first pair that is known not to be in this batch
 		sortAndCut := func() {
 			slices.SortFunc(best, q.compareVersions)
+			s.noteScanned(len(best) * bits.Len(uint(len(best)))) // about that many comparisons
 			if len(best) > keep {
 				best, bound = best[:keep], best[keep]
 			}
@@ -275,5 +282,6 @@ func (s *Store) runHashKV(rev int64, out *Response) {
 		}
 		return true
 	})
+	s.noteScanned(int(s.numVersions))
 	out.CompactRevision = s.compactRevision
 }

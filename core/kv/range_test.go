@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"fmt"
 	"math/rand"
 	"strings"
 	"testing"
@@ -196,4 +197,51 @@ func TestDirectRangeReadMatchesTheEncodedRangeCommand(t *testing.T) {
 	}
 	require.Greater(t, pairs, 500)
 	require.Greater(t, refused, 100)
+}
+
+func TestScannedKeysCountsTheWorkOfSmallCommands(t *testing.T) {
+	const keys = 1000
+	s := New(Limits{})
+	for i := range keys {
+		do(t, s, put(fmt.Sprint("k", i), "old"))
+	}
+	past := s.Stats().Revision
+	for i := range keys {
+		do(t, s, put(fmt.Sprint("k", i), "new"))
+	}
+	require.Zero(t, s.ScannedKeys())
+
+	all := func(change func(*Range)) Request {
+		return with(get("k", "l"), func(r *Request) { change(&r.Range) })
+	}
+	compare := Compare{Key: []byte("k"), End: []byte("l"), Target: CompareMod, Result: Greater}
+	for name, c := range map[string]struct {
+		request     Request
+		least, most int64
+	}{
+		"one key":     {get("k1", ""), 0, 0},
+		"a few keys":  {all(func(q *Range) { q.Limit = 3 }), 3, keys / 4},
+		"comparison":  {txn(Txn{Compare: []Compare{compare}}), keys, keys},
+		"filter":      {all(func(q *Range) { q.MaxCreate = 1 }), keys, 2 * keys},
+		"older state": {all(func(q *Range) { q.Revision = past / 2 }), keys / 2, 2 * keys},
+		"sort":        {all(func(q *Range) { q.Target = SortByValue }), 5 * keys, 20 * keys},
+	} {
+		before := s.ScannedKeys()
+		do(t, s, c.request)
+		require.GreaterOrEqual(t, s.ScannedKeys()-before, c.least, name)
+		require.LessOrEqual(t, s.ScannedKeys()-before, c.most, name)
+	}
+}
+
+func TestScannedKeysIsNoPartOfTheState(t *testing.T) {
+	idle := storeForSorting(t)
+	busy := idle.Clone()
+	do(t, busy, get("a", "z"))
+	require.Greater(t, busy.ScannedKeys(), idle.ScannedKeys())
+	require.Equal(t, idle.Hash(), busy.Hash())
+
+	// Goroutines may share a clone for Range, so it must not even count.
+	before := busy.ScannedKeys()
+	busy.Range(&Range{Key: []byte("a"), End: []byte("z")}, func(*KeyValue) {})
+	require.Equal(t, before, busy.ScannedKeys())
 }

@@ -90,8 +90,10 @@ type Store struct {
 
 	lastSweptRevision int64 // the last fully swept compaction; saves a search per command
 	sweepDebt         int64 // in changes; see SweepsOwed
+	scannedKeys       int64 // see ScannedKeys
 
 	// The remaining fields are scratch space for one command, and not part of the replicated state.
+	executing          bool // a command is running
 	scratchRequest     Request
 	scratchTxn         Txn // reused for scratchRequest.Txn
 	scratchResponse    Response
@@ -166,9 +168,27 @@ type Stats struct {
 // Stats returns the store's counters. It takes constant time.
 func (s *Store) Stats() Stats {
 	return Stats{
-		Revision: s.revision, CompactRevision: s.compactRevision,
-		Keys: s.liveKeys, Versions: s.numVersions, Bytes: s.keyValueBytes,
-		Sessions: s.sessions.Len(), Leases: s.leases.Len(), Alarms: s.alarms,
+		Revision:        s.revision,
+		CompactRevision: s.compactRevision,
+		Keys:            s.liveKeys,
+		Versions:        s.numVersions,
+		Bytes:           s.keyValueBytes,
+		Sessions:        s.sessions.Len(),
+		Leases:          s.leases.Len(),
+		Alarms:          s.alarms,
+	}
+}
+
+// ScannedKeys returns how many keys the commands of the Apply methods and of Read have visited in
+// ranges, plus the comparisons of their sorts. It shows the work of commands that are small but
+// slow. It is no part of the state: replicas may differ in it, and a loaded snapshot begins at 0.
+func (s *Store) ScannedKeys() int64 { return s.scannedKeys }
+
+// noteScanned adds to ScannedKeys.
+func (s *Store) noteScanned(keys int) {
+	// Other callers, such as Range, promise not to change the store.
+	if s.executing {
+		s.scannedKeys += int64(keys)
 	}
 }
 
@@ -265,6 +285,8 @@ func (s *Store) appendErrorResponse(dst []byte, code Code) []byte {
 
 // execute runs s.scratchRequest, and appends the encoded response to dst.
 func (s *Store) execute(dst []byte) []byte {
+	s.executing = true
+	defer func() { s.executing = false }()
 	if code := s.checkAndRunRequest(); code != OK {
 		return s.appendErrorResponse(dst, code)
 	}

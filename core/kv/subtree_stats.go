@@ -167,7 +167,8 @@ func (w *keyRangeWalker) run(n *btreeNode, from, end []byte) bool {
 // entryRange returns the first and last entries of n that may hold keys in [from, end). A nil bound
 // is open.
 func (n *btreeNode) entryRange(from, end []byte) (first, last int) {
-	last, found := n.count-1, false
+	last = n.count - 1
+	found := false
 	if from != nil {
 		first, found = n.search(from)
 		if first < 0 || (!found && n.children == nil) {

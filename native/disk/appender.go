@@ -51,7 +51,8 @@ func newFileAppender(dir FS, name string) (*fileAppender, error) {
 
 	a := &fileAppender{periodicSyncFile: periodicSyncFile{File: file}}
 	if d, ok := unguarded(dir).(interface{ usesDirectIO() bool }); ok && d.usesDirectIO() {
-		if a.directIOFile, err = dir.Open(name); err != nil {
+		a.directIOFile, err = dir.Open(name)
+		if err != nil {
 			return nil, errors.Join(err, file.Close())
 		}
 		a.buf = alignedBuffer(snapshotBytesPerWrite)[:0]

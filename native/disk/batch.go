@@ -41,7 +41,8 @@ func (b *recordBatch) add(salt uint32, lsn uint64, record []byte) {
 		b.firstLSN = lsn
 	}
 	need := frameHeaderBytes + len(record)
-	encodeFrame(b.buf[b.usedBytes:b.usedBytes+need], salt, lsn, uint32(lsn-b.firstLSN), record)
+	frame := b.buf[b.usedBytes : b.usedBytes+need]
+	encodeFrame(frame, salt, lsn, uint32(lsn-b.firstLSN), record)
 	b.usedBytes += need
 	b.lastLSN = lsn
 }
@@ -55,7 +56,8 @@ func (b *recordBatch) resetToEndOf(prev *recordBatch) {
 // boundary. The argument zeros is the number of zero bytes to add after that, as far as the buffer
 // allows.
 func (b *recordBatch) paddedBlocks(zeros int) []byte {
-	out := b.buf[:min(roundUpToBlock(b.usedBytes)+zeros, len(b.buf))]
+	size := min(roundUpToBlock(b.usedBytes)+zeros, len(b.buf))
+	out := b.buf[:size]
 	clear(out[b.usedBytes:])
 	return out
 }

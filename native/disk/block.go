@@ -13,7 +13,8 @@ func alignedBuffer(n int) []byte { return bufferAlignedTo(n, blockBytes) }
 // alignment lasts because Go never moves heap objects.
 func bufferAlignedTo(n, unit int) []byte {
 	b := make([]byte, n+unit)
-	skip := -int(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) & (unit - 1)
+	address := int(uintptr(unsafe.Pointer(unsafe.SliceData(b))))
+	skip := -address & (unit - 1) // the distance to the next multiple of unit
 	return b[skip : skip+n : skip+n]
 }
 

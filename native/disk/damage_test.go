@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // nineRecordLog makes a directory with nine records in three segments.
@@ -60,10 +62,10 @@ func TestZeroedBlockInsideTheLogIsRefused(t *testing.T) {
 
 func TestLogWithAMissingFileIsRefused(t *testing.T) {
 	for name, want := range map[string]string{
-		segmentName(1): "log-00000001, byte 0: missing, but DISK lists segments 1 to 3",
-		segmentName(2): "log-00000002, byte 0: missing",
-		segmentName(3): "log-00000003, byte 0: missing",
-		manifestName:   "DISK, byte 0: missing, but the directory has 3 segments",
+		segmentName(1):    "log-00000001, byte 0: missing, but DISK lists segments 1 to 3",
+		segmentName(2):    "log-00000002, byte 0: missing",
+		segmentName(3):    "log-00000003, byte 0: missing",
+		datafile.Manifest: "DISK, byte 0: missing, but the directory has 3 segments",
 	} {
 		fs := nineRecordLog(t)
 		delete(fs.names, name)
@@ -82,7 +84,7 @@ func TestSegmentWithRecordsButNoManifestIsRefused(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one")
-	delete(fs.names, manifestName)
+	delete(fs.names, datafile.Manifest)
 	_, err := countRecords(fs)
 	require.ErrorContains(t, err, "DISK, byte 0: missing, but the directory has 1 segments")
 }

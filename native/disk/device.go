@@ -26,14 +26,24 @@ var errorsThatAreNotDamage = []struct {
 	err    error
 	advice string
 }{
-	{io.EOF, ""}, {fs.ErrNotExist, ""}, // the caller knows whether it may do without the data
-	{fs.ErrClosed, ""}, {ErrNoRoom, ""},
-	{fs.ErrPermission, accessAdvice}, {syscall.EROFS, accessAdvice},
-	{syscall.EMFILE, descriptorAdvice}, {syscall.ENFILE, descriptorAdvice},
-	{syscall.ENOMEM, memoryAdvice}, {syscall.ENOBUFS, memoryAdvice},
-	{errDiskFull, "free some disk space"}, {syscall.EDQUOT, "raise the disk quota"},
-	{syscall.EINTR, busyAdvice}, {syscall.EBUSY, busyAdvice},
-	{errLockHeld, busyAdvice}, {errFileInUse, busyAdvice},
+	// For these two, the caller knows whether it may do without the data.
+	{io.EOF, ""},
+	{fs.ErrNotExist, ""},
+
+	{fs.ErrClosed, ""},
+	{ErrNoRoom, ""},
+	{fs.ErrPermission, accessAdvice},
+	{syscall.EROFS, accessAdvice},
+	{syscall.EMFILE, descriptorAdvice},
+	{syscall.ENFILE, descriptorAdvice},
+	{syscall.ENOMEM, memoryAdvice},
+	{syscall.ENOBUFS, memoryAdvice},
+	{errDiskFull, "free some disk space"},
+	{syscall.EDQUOT, "raise the disk quota"},
+	{syscall.EINTR, busyAdvice},
+	{syscall.EBUSY, busyAdvice},
+	{errLockHeld, busyAdvice},
+	{errFileInUse, busyAdvice},
 	{syscall.EINVAL, "use a file system that supports direct I/O in blocks of 4096 bytes"},
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // failingFS fails one kind of call on one file.
@@ -79,7 +81,7 @@ func TestEveryReadErrorIsDamageOrComesWithAdvice(t *testing.T) {
 	require.NoError(t, check())
 
 	unknown := syscall.Errno(4000)
-	for _, files.name = range []string{manifestName, "SUMMARY-1", segmentName(1), SnapshotName(1)} {
+	for _, files.name = range []string{datafile.Manifest, "SUMMARY-1", segmentName(1), SnapshotName(1)} {
 		for _, files.call = range []string{"open", "stat", "read"} {
 			for _, files.err = range []error{syscall.EIO, syscall.ESTALE, unknown} {
 				require.ErrorAs(t, check(), new(*CorruptError), "%+v", files)
@@ -97,7 +99,7 @@ func TestEveryReadErrorIsDamageOrComesWithAdvice(t *testing.T) {
 }
 
 func TestLogOpensWithAnyOneUnreadableCopyOfItsMetadata(t *testing.T) {
-	for _, name := range []string{manifestName, "SUMMARY-1", "SUMMARY-2"} {
+	for _, name := range []string{datafile.Manifest, "SUMMARY-1", "SUMMARY-2"} {
 		dir, opt := t.TempDir(), smallLogOptions()
 		l := openSmallLog(t, dir, opt)
 		require.NoError(t, l.WriteSummary(Summary{Data: []byte("summary")}))

@@ -8,7 +8,7 @@ import (
 var (
 	// ErrDead is wrapped by every error that is returned after a write or sync has failed. It is
 	// then unknown which data reached the disk, so the node stops voting, and its next start
-	// reads whatever is there (`synod run B-08`).
+	// reads whatever is there (`synod run B-08`). Such an error never wraps ErrNoRoom.
 	ErrDead = errors.New("disk: the log is unusable after a failed write")
 	// ErrClosed is returned by every method after Close.
 	ErrClosed = errors.New("disk: the log is closed")

@@ -5,21 +5,20 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
-// foreignPrefix begins the name of a file that belongs to another disk or cluster. Unlike a damaged
-// file, it is kept even when space is short, because it may be somebody's only copy.
-const foreignPrefix = "foreign-"
-
-// setAsideForeignFile durably gives a file an unused name that begins with foreignPrefix.
+// setAsideForeignFile durably gives a file an unused name that begins with datafile.ForeignPrefix.
 func setAsideForeignFile(dir FS, name string) error {
 	taken, err := dir.List()
 	if err != nil {
 		return err
 	}
-	aside := foreignPrefix + name
+
+	aside := datafile.ForeignPrefix + name
 	for n := 2; slices.Contains(taken, aside); n++ {
-		aside = fmt.Sprintf("%s%d-%s", foreignPrefix, n, name)
+		aside = fmt.Sprintf("%s%d-%s", datafile.ForeignPrefix, n, name)
 	}
 
 	if err := dir.Rename(name, aside); err != nil {
@@ -47,7 +46,8 @@ func (l *Log) segmentOwner(seq uint64) ID {
 	defer file.Close()
 
 	s := segment{seq: seq, file: file}
-	if id, _ := s.readHeader(); s.headerRecord != nil { // a truncated file still has an owner
+	id, _ := s.readHeader()
+	if s.headerRecord != nil { // a truncated file still has an owner
 		return id
 	}
 	return ID{}
@@ -73,7 +73,7 @@ func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
 
 // summaryOwners returns the disk IDs in the readable copies of the summary.
 func (l *Log) summaryOwners() (all []ID) {
-	for _, name := range logSummaryFileNames {
+	for _, name := range datafile.Summaries {
 		b, _ := readSmallFile(l.fs, name) // readSummaryFiles reports the error
 		if f := parseSummaryFile(b); f != nil {
 			all = append(all, f.diskID)
@@ -106,16 +106,19 @@ func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error)
 	for i, seq := range present {
 		segments[i] = l.segmentOwner(seq)
 	}
-	switch {
-	case slices.Contains(summaries, m.id) && slices.Contains(segments, m.id),
-		len(summaries) == 0 && l.segmentOwner(m.newestSegment) == m.id:
-	case len(summaries) > 0 && slices.Contains(segments, summaries[0]) &&
-		!slices.Contains(segments, m.id):
+
+	confirmed := slices.Contains(summaries, m.id) && slices.Contains(segments, m.id)
+	if len(summaries) == 0 {
+		confirmed = l.segmentOwner(m.newestSegment) == m.id
+	}
+	if !confirmed {
+		othersAgree := len(summaries) > 0 && slices.Contains(segments, summaries[0])
+		if !othersAgree || slices.Contains(segments, m.id) {
+			return present, nil
+		}
 		l.strayManifestID = m.id
-		return present, newCorruptError(manifestName, 0, "belongs to disk %s, but this is disk %s",
+		return present, newCorruptError(datafile.Manifest, 0, "belongs to disk %s, but this is disk %s",
 			m.id, summaries[0])
-	default:
-		return present, nil
 	}
 
 	for i, seq := range present {
@@ -137,7 +140,8 @@ func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error)
 func (l *Log) setAsideStraySegments() error {
 	present, err := l.segmentNumbers()
 	for _, seq := range present {
-		if err == nil && (seq < l.manifest.oldestSegment || seq > l.manifest.newestSegment) {
+		unlisted := seq < l.manifest.oldestSegment || seq > l.manifest.newestSegment
+		if err == nil && unlisted {
 			_, err = l.setAsideIfForeign(seq)
 		}
 	}

@@ -11,10 +11,11 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 const (
-	lockFileName = "LOCK"
 	// relockInterval limits how long a deleted LOCK admits a process that locks only that file.
 	relockInterval = time.Second
 )
@@ -80,7 +81,7 @@ func (l *directoryLock) lockDir() error {
 }
 
 func (l *directoryLock) lockLockFile() error {
-	path := filepath.Join(l.dir, lockFileName)
+	path := filepath.Join(l.dir, datafile.Lock)
 	if !l.exclusive {
 		file, err := os.Open(path)
 		// A copy of a data directory may lack the file, and its damage must not prevent a rescue.
@@ -101,7 +102,9 @@ func (l *directoryLock) lockLockFile() error {
 	if err := l.lock(file, true); err != nil {
 		return err
 	}
-	if err = file.Truncate(0); err == nil {
+
+	err = file.Truncate(0)
+	if err == nil {
 		_, err = file.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
 	}
 	if Full(err) {
@@ -132,7 +135,8 @@ func (l *directoryLock) openUnlessHeld(path string, flags int) (*os.File, error)
 func (l *directoryLock) holds(info os.FileInfo, err error) (bool, error) {
 	for i := 0; i < len(l.held) && err == nil; i++ {
 		var locked os.FileInfo
-		if locked, err = l.held[i].Stat(); err == nil && os.SameFile(locked, info) {
+		locked, err = l.held[i].Stat()
+		if err == nil && os.SameFile(locked, info) {
 			return true, nil
 		}
 	}
@@ -146,19 +150,21 @@ func (l *directoryLock) lock(f *os.File, exclusive bool) error {
 		f.Close()
 		return err
 	}
-	l.held = append(slices.DeleteFunc(l.held, func(old *os.File) bool {
+
+	l.held = slices.DeleteFunc(l.held, func(old *os.File) bool {
 		deleted := old.Name() == f.Name() && isUnlinked(old)
 		if deleted {
 			old.Close()
 		}
 		return deleted
-	}), f)
+	})
+	l.held = append(l.held, f)
 	return nil
 }
 
 // holderPID returns the process ID in the file LOCK, or 0.
 func (l *directoryLock) holderPID() int {
-	text, _ := os.ReadFile(filepath.Join(l.dir, lockFileName))
+	text, _ := os.ReadFile(filepath.Join(l.dir, datafile.Lock))
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
 	return pid
 }
@@ -201,8 +207,9 @@ func (l *Log) keepLocked(k *directoryLock) {
 // process was faster, the log becomes unusable, because each would overwrite the other's records.
 func (l *Log) relock() error {
 	k, ok := l.dirLock.(*directoryLock)
+	present, _ := l.CheckDirectory()
 	// Another directory with the same name is not this log's to lock.
-	if present, _ := l.CheckDirectory(); !ok || !k.exclusive || !present {
+	if !ok || !k.exclusive || !present {
 		return nil
 	}
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
@@ -31,7 +32,7 @@ func openSmallLog(t *testing.T, dir string, opt Options) *Log {
 
 // lockAsEarlierRelease takes the lock in the way that releases up to 0.4 do, until the test ends.
 func lockAsEarlierRelease(t *testing.T, dir string) error {
-	file, err := os.OpenFile(filepath.Join(dir, lockFileName), os.O_RDWR|os.O_CREATE, 0o600)
+	file, err := os.OpenFile(filepath.Join(dir, datafile.Lock), os.O_RDWR|os.O_CREATE, 0o600)
 	require.NoError(t, err)
 	t.Cleanup(func() { file.Close() })
 	return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
@@ -67,7 +68,7 @@ func TestLostLockFileAdmitsNoSecondProcess(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				l := openSmallLog(t, dir, smallLogOptions())
-				require.NoError(t, lose(filepath.Join(dir, lockFileName)))
+				require.NoError(t, lose(filepath.Join(dir, datafile.Lock)))
 				requireRefused(t, dir)
 
 				time.Sleep(relockInterval)
@@ -85,7 +86,7 @@ func TestLogStopsWritingIfAnEarlierReleaseTookItsLostLock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		l := openSmallLog(t, dir, smallLogOptions())
-		require.NoError(t, os.Remove(filepath.Join(dir, lockFileName)))
+		require.NoError(t, os.Remove(filepath.Join(dir, datafile.Lock)))
 		require.NoError(t, lockAsEarlierRelease(t, dir))
 		require.ErrorAs(t, l.CheckHeads(), new(*LockedError))
 		_, err := l.Append([]byte("record"))
@@ -104,7 +105,7 @@ func TestEarlierReleaseAndThisOneExcludeEachOther(t *testing.T) {
 	require.ErrorIs(t, lockAsEarlierRelease(t, dir), errLockHeld)
 	requireRefused(t, dir)
 	// NFS refuses an exclusive lock on a file that is open only for reading.
-	file, err := os.Open(filepath.Join(dir, lockFileName))
+	file, err := os.Open(filepath.Join(dir, datafile.Lock))
 	require.NoError(t, err)
 	require.NoError(t, lockFile(file, false), "a reader's lock on LOCK must be a shared one")
 	require.NoError(t, file.Close())
@@ -117,13 +118,13 @@ func TestEarlierReleaseAndThisOneExcludeEachOther(t *testing.T) {
 func TestReaderKeepsOutANodeWithoutALockFile(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, openSmallLog(t, dir, smallLogOptions()).Close())
-	require.NoError(t, os.Remove(filepath.Join(dir, lockFileName)))
+	require.NoError(t, os.Remove(filepath.Join(dir, datafile.Lock)))
 	opt := smallLogOptions()
 	opt.FS, _ = ReadOnly(dir)
 	require.NoError(t, openSmallLog(t, dir, opt).CheckHeads())
 	_, err := Open(dir, smallLogOptions())
 	require.ErrorAs(t, err, new(*LockedError))
-	require.NoFileExists(t, filepath.Join(dir, lockFileName))
+	require.NoFileExists(t, filepath.Join(dir, datafile.Lock))
 }
 
 func TestMovedDirectoryStaysLocked(t *testing.T) {
@@ -151,7 +152,7 @@ func TestRestoringTheLockLeaksNoDescriptors(t *testing.T) {
 		dir := t.TempDir()
 		l := openSmallLog(t, dir, smallLogOptions())
 		for range 3 {
-			require.NoError(t, os.Remove(filepath.Join(dir, lockFileName)))
+			require.NoError(t, os.Remove(filepath.Join(dir, datafile.Lock)))
 			require.NoError(t, l.CheckHeads())
 		}
 		require.Len(t, l.dirLock.(*directoryLock).held, 2)

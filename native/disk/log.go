@@ -308,10 +308,15 @@ func (l *Log) Sync() (to uint64, err error) {
 func (l *Log) flush() error {
 	for {
 		l.mu.Lock()
-		if err := l.checkWritable(); err != nil || (l.activeBatch.empty() && !l.mustRetryFlush) {
+		if err := l.checkWritable(); err != nil {
 			l.mu.Unlock()
 			return err
 		}
+		if l.activeBatch.empty() && !l.mustRetryFlush {
+			l.mu.Unlock()
+			return nil
+		}
+
 		if !l.mustRetryFlush {
 			// Swap the batches, so that Append can fill one while the other is written.
 			l.flushingBatch.resetToEndOf(l.activeBatch)
@@ -383,6 +388,10 @@ func (l *Log) markFailed(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fatalErr == nil {
+		// ErrNoRoom promises that a retry can succeed, so a caller would wait for that forever.
+		if errors.Is(err, ErrNoRoom) {
+			err = errors.New(err.Error())
+		}
 		l.hadWriteError.Store(true)
 		l.fatalErr = fmt.Errorf("%w: %s: %w", ErrDead, l.dir, err)
 		l.opt.Logger.Error("the log is unusable after a failed write", "dir", l.dir, "err", err)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 func appendTestHeader(dst []byte) []byte { return append(dst, "node 1, life 1"...) }
@@ -200,9 +202,9 @@ func TestLogTrimmingRemovesOldSegmentsAndReusesOne(t *testing.T) {
 	require.Equal(t, 3, l.Status().Files)
 	require.NoError(t, l.Release(6))
 	require.Equal(t, uint64(4), l.First(), "records 4 to 6 share a segment")
-	require.FileExists(t, filepath.Join(dir, spareSegmentName))
+	require.FileExists(t, filepath.Join(dir, datafile.SpareSegment))
 	put(t, l, all[9:]...)
-	require.NoFileExists(t, filepath.Join(dir, spareSegmentName))
+	require.NoFileExists(t, filepath.Join(dir, datafile.SpareSegment))
 	require.NoError(t, l.Release(1<<40))
 	require.Equal(t, 1, l.Status().Files)
 	require.Equal(t, uint64(16), l.First())
@@ -369,9 +371,9 @@ func TestFailedPreallocationLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	fs, _, err := openDir(dir, true)
 	require.NoError(t, err)
-	_, err = fs.Create(nextSegmentName, 1<<61)
+	_, err = fs.Create(datafile.NextSegment, 1<<61)
 	require.ErrorContains(t, err, "reserving")
-	require.NoFileExists(t, filepath.Join(dir, nextSegmentName))
+	require.NoFileExists(t, filepath.Join(dir, datafile.NextSegment))
 }
 
 func TestOptionsOutOfBoundsAreRefused(t *testing.T) {

@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 const (
-	manifestName = "DISK"
 	// manifestFormat is the version of all file formats in this package. Raise the number whenever
 	// one of them changes. The manifest is read before any other file, so an older program can
 	// report the version it found.
@@ -20,7 +21,8 @@ const (
 	// records for a torn write.
 	manifestFormatDamaged = "synod disk 2"
 	// These two take the place of the formats above after Log.MarkExternalState.
-	manifestFormatExternalState, manifestFormatDamagedExternal = "synod disk 3", "synod disk 4"
+	manifestFormatExternalState   = "synod disk 3"
+	manifestFormatDamagedExternal = "synod disk 4"
 )
 
 // ID is the identity of one data directory: 128 random bits.
@@ -79,7 +81,8 @@ func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 		logDamaged:       readsSummary && damaged,
 		hasExternalState: is(manifestFormatExternalState) || is(manifestFormatDamagedExternal),
 	}
-	err := CheckVersion(manifestName, string(b), m.formatVersion())
+
+	err := CheckVersion(datafile.Manifest, string(b), m.formatVersion())
 	if err != nil && hasValidCRCLine(b) {
 		return manifest{}, err
 	}
@@ -91,16 +94,17 @@ func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 	if err == nil && len(id) == len(m.id) {
 		m.id = ID(id)
 	}
-	if err != nil || !bytes.Equal(b, m.encode()) ||
-		m.oldestSegment == 0 || m.newestSegment < m.oldestSegment {
-		return manifest{}, newCorruptError(manifestName, 0, "not a valid disk manifest")
+
+	validRange := m.oldestSegment != 0 && m.oldestSegment <= m.newestSegment
+	if err != nil || !bytes.Equal(b, m.encode()) || !validRange {
+		return manifest{}, newCorruptError(datafile.Manifest, 0, "not a valid disk manifest")
 	}
 	return m, nil
 }
 
 // readManifest reads the manifest, if there is one.
 func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error) {
-	b, err := readSmallFile(dir, manifestName)
+	b, err := readSmallFile(dir, datafile.Manifest)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, false, nil
 	}
@@ -113,7 +117,7 @@ func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error)
 }
 
 // write replaces the manifest durably.
-func (m manifest) write(dir FS) error { return replaceFile(dir, manifestName, m.encode()) }
+func (m manifest) write(dir FS) error { return replaceFile(dir, datafile.Manifest, m.encode()) }
 
 // MarkExternalState records for good that the snapshots depend on data outside the directory. Every
 // release up to 0.3 then refuses the directory with a *VersionError.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // openFiles opens every segment that must exist, or creates the first segment.
@@ -79,8 +81,8 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 	}
 
 	if damage != nil || !found {
-		if m.id, err = l.ownerWithoutManifest(*numbers); err == nil && l.opt.KeepSummary &&
-			m.id != (ID{}) {
+		m.id, err = l.ownerWithoutManifest(*numbers)
+		if err == nil && l.opt.KeepSummary && m.id != (ID{}) {
 			*numbers, err = l.checkOwner(m, *numbers)
 		}
 		if err != nil && !errors.As(err, new(*CorruptError)) {
@@ -90,22 +92,24 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 
 	present := *numbers
 	if l.opt.KeepSummary {
-		if summary, err = l.readSummaryFiles(m.id); err != nil {
+		summary, err = l.readSummaryFiles(m.id)
+		if err != nil {
 			return nil, false, err
 		}
 	}
 
 	if damage == nil && !found {
-		if isNew, err = l.isUninitialized(present); err != nil || (isNew && summary == nil) {
+		isNew, err = l.isUninitialized(present)
+		if err != nil || (isNew && summary == nil) {
 			return nil, isNew, cmp.Or(err, l.damageSkippedByOpen)
 		}
-		damage = newCorruptError(manifestName, 0, "missing, but the directory has %d segments",
+		damage = newCorruptError(datafile.Manifest, 0, "missing, but the directory has %d segments",
 			len(present))
 	}
 
 	mayInferRange := l.opt.KeepSummary || (l.opt.SkipDamagedHeads && found)
 	switch {
-	case damage == nil:
+	case damage == nil: // the manifest gives the range
 	case summary != nil:
 		m = manifest{
 			id:            summary.diskID,
@@ -148,7 +152,7 @@ func (l *Log) updateSegmentRange(present []uint64, summary *logSummaryFile) erro
 	if l.manifest == m {
 		return nil
 	}
-	return newCorruptError(manifestName, 0, "it lists segments %d to %d instead of %d to %d",
+	return newCorruptError(datafile.Manifest, 0, "it lists segments %d to %d instead of %d to %d",
 		m.oldestSegment, m.newestSegment, l.manifest.oldestSegment, l.manifest.newestSegment)
 }
 
@@ -165,7 +169,8 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 		}
 
 		p, placed := summary.lookupSegment(seq)
-		switch newest := seq == l.manifest.newestSegment; {
+		newest := seq == l.manifest.newestSegment
+		switch {
 		case l.opt.KeepSummary && s.headerRecord != nil: // only the size of the file is wrong
 		case placed:
 			s.firstLSN = p.First
@@ -191,6 +196,12 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 		s.damaged = true
 		l.recordSkippedDamage(damage)
 	}
+
+	// If the newest segment was taken to be empty, the one before it must show where the log ended.
+	if last := l.segments[len(l.segments)-1]; last.firstLSN == 0 {
+		return newCorruptError(last.name, 0, "has no valid header, so the end of the log is unknown")
+	}
+
 	for i, s := range slices.Backward(l.segments) {
 		// A segment about which nothing is known counts as empty. Its records then look like the
 		// lost end of the previous segment.
@@ -233,21 +244,22 @@ func (l *Log) findSpareAndBallast() {
 	names, _ := l.fs.List()
 	for _, name := range names {
 		switch name {
-		case nextSegmentName, tempSnapshotName, incomingSnapshotName:
+		case datafile.NextSegment, datafile.TempSnapshot, datafile.IncomingSnapshot:
 			_ = l.fs.Remove(name) // if this fails, the file is overwritten later
-		case ballastFileName:
+		case datafile.Ballast:
 			l.hasBallastFile = true
 		}
-		if strings.HasPrefix(name, exportFilePrefix) {
+		if strings.HasPrefix(name, datafile.ExportPrefix) {
 			_ = l.fs.Remove(name) // if this fails, the next Open tries again
 		}
 	}
-	if f, err := l.fs.Open(spareSegmentName); err == nil {
+
+	if f, err := l.fs.Open(datafile.SpareSegment); err == nil {
 		size, err := f.Size()
 		l.hasSpareSegment = err == nil && size == l.opt.SegmentBytes
 		f.Close()
 		if !l.hasSpareSegment {
-			_ = l.fs.Remove(spareSegmentName) // it was made for a different segment size
+			_ = l.fs.Remove(datafile.SpareSegment) // it was made for a different segment size
 		}
 	}
 }
@@ -263,7 +275,7 @@ func (l *Log) segmentNumbers() ([]uint64, error) {
 
 func segmentNumbersAmong(names []string) (out []uint64) {
 	for _, name := range names {
-		digits, ok := strings.CutPrefix(name, "log-")
+		digits, ok := strings.CutPrefix(name, datafile.SegmentPrefix)
 		if seq, err := strconv.ParseUint(digits, 10, 64); ok && err == nil &&
 			name == segmentName(seq) {
 			out = append(out, seq)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // osFS implements FS with a directory in the operating system's file system.
@@ -91,7 +93,7 @@ func makeDir(dir string) error {
 
 // probeDirectIO tests direct writes by writing one block to a temporary file.
 func (f *osFS) probeDirectIO() error {
-	path := filepath.Join(f.dir, "probe")
+	path := filepath.Join(f.dir, datafile.Probe)
 	file, err := openDirect(path, os.O_CREATE)
 	if err != nil {
 		os.Remove(path)
@@ -106,7 +108,7 @@ func (f *osFS) probeDirectIO() error {
 // probeDirectRead tests direct I/O by reading an existing segment. It replaces probeDirectIO when
 // the disk is too full for a new file.
 func (f *osFS) probeDirectRead() error {
-	names, err := filepath.Glob(filepath.Join(f.dir, "log-*"))
+	names, err := filepath.Glob(filepath.Join(f.dir, datafile.SegmentPrefix+"*"))
 	if err != nil || len(names) == 0 {
 		return errors.Join(err, errors.New("the disk is full"))
 	}

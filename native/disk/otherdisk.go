@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io/fs"
 	"sync"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // This file keeps an open log from overwriting another disk, whose files somebody has moved or
@@ -15,7 +17,7 @@ import (
 type otherDiskError struct{}
 
 func (otherDiskError) Error() string {
-	return "disk: the file " + manifestName + " now belongs to another disk or another user"
+	return "disk: the file " + datafile.Manifest + " now belongs to another disk or another user"
 }
 
 func (otherDiskError) Unwrap() error { return ErrNoRoom }
@@ -64,9 +66,9 @@ func unguarded(dir FS) FS {
 
 // check returns an error unless the directory may be changed.
 func (g *guardedFS) check() error {
-	b, err := g.ReadFile(manifestName)
+	b, err := g.ReadFile(datafile.Manifest)
 	if isDeviceError(err) { // it may be transient
-		b, err = g.ReadFile(manifestName)
+		b, err = g.ReadFile(datafile.Manifest)
 	}
 
 	g.mu.Lock()

@@ -3,6 +3,8 @@ package disk
 import (
 	"cmp"
 	"errors"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // Probe tests whether the disk of a failed log works again. It makes each kind of write that the
@@ -52,14 +54,14 @@ func (l *Log) probeWithoutMetadata() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	first := k.copyToWriteFirst
-	return l.rewriteAnyOf(logSummaryFileNames[first], logSummaryFileNames[1-first])
+	return l.rewriteAnyOf(datafile.Summaries[first], datafile.Summaries[1-first])
 }
 
 // rewriteAnyOf rewrites the first block of one of the files, or else that of the ballast. The
 // caller holds logSummaryCopies.mu.
 func (l *Log) rewriteAnyOf(names ...string) (err error) {
 	if l.ballastWritten.Load() {
-		names = append(names, ballastFileName)
+		names = append(names, datafile.Ballast)
 	}
 	for _, name := range names {
 		result := rewriteBlock(l.fs, name, 0)
@@ -83,7 +85,8 @@ func rewriteBlock(dir FS, name string, offset int64) error {
 
 	evictPages(f)
 	block := alignedBuffer(blockBytes)
-	if _, err = f.ReadAt(block, offset); err == nil {
+	_, err = f.ReadAt(block, offset)
+	if err == nil {
 		err = writeDurable(f, block, offset)
 	}
 	return cmp.Or(err, f.Close())
@@ -91,14 +94,16 @@ func rewriteBlock(dir FS, name string, offset int64) error {
 
 // probeNewSegment writes a small file in the way that a new segment is prepared.
 func (l *Log) probeNewSegment() error {
-	f, err := l.fs.Create(nextSegmentName, blockBytes)
+	f, err := l.fs.Create(datafile.NextSegment, blockBytes)
 	if err != nil {
 		return err
 	}
-	if _, err = f.WriteAt(alignedBuffer(blockBytes), 0); err == nil {
+
+	_, err = f.WriteAt(alignedBuffer(blockBytes), 0)
+	if err == nil {
 		err = f.Sync()
 	}
-	return cmp.Or(err, f.Close(), l.fs.Remove(nextSegmentName))
+	return cmp.Or(err, f.Close(), l.fs.Remove(datafile.NextSegment))
 }
 
 // probeNewestSegment writes the last block of the newest segment back unchanged, because a fault

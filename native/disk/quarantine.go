@@ -4,11 +4,9 @@ import (
 	"errors"
 	"strings"
 	"sync"
-)
 
-// quarantinePrefix begins the name of a damaged file that has been replaced. No release reads such
-// a file, but an operator may still be able to recover data from it.
-const quarantinePrefix = "damaged-"
+	"github.com/synodlab/synod/native/internal/datafile"
+)
 
 // damagedFiles lists the files in which damage was found, so that they are set aside instead of
 // being deleted. A nil pointer lists nothing.
@@ -22,7 +20,8 @@ func (d *damagedFiles) addFromError(err error) error {
 	if err == nil || d == nil {
 		return err
 	}
-	if damage := (*CorruptError)(nil); errors.As(err, &damage) {
+	var damage *CorruptError
+	if errors.As(err, &damage) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.names[damage.File] = true
@@ -64,7 +63,8 @@ func (d *damagedFiles) quarantine(dir FS, name string) (gone bool, err error) {
 	if !d.names[name] {
 		return false, nil
 	}
-	if err := dir.Rename(name, quarantinePrefix+name); err != nil && !Missing(err) {
+
+	if err := dir.Rename(name, datafile.DamagedPrefix+name); err != nil && !Missing(err) {
 		if Full(err) {
 			return false, nil // there is no space to keep the file
 		}
@@ -97,7 +97,7 @@ func (l *Log) NoteDamage(err error) { _ = l.damagedFiles.addFromError(err) }
 func (l *Log) RemoveDamaged() error {
 	names, err := l.fs.List()
 	for _, name := range names {
-		if strings.HasPrefix(name, quarantinePrefix) {
+		if strings.HasPrefix(name, datafile.DamagedPrefix) {
 			err = errors.Join(err, l.fs.Remove(name))
 		}
 	}

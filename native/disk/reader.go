@@ -14,7 +14,7 @@ import (
 type Reader struct {
 	log        *Log
 	readWindow bufferedBlockReader
-	segment    *segment   // the segment that w reads from
+	segment    *segment   // the segment that readWindow reads from
 	nextRecord indexEntry // position of the record after the one that was read last
 }
 
@@ -39,7 +39,9 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for fresh := false; ; {
+
+	fresh := false
+	for {
 		f, b, ok, err := r.readWindow.readRecord(seg, at.offset, at.lsn)
 		if err != nil {
 			return nil, fmt.Errorf("disk: reading %s at %d: %w", seg.name, at.offset, err)
@@ -82,8 +84,9 @@ func (r *Reader) locateRecord(lsn uint64) (*segment, indexEntry, error) {
 		return nil, indexEntry{},
 			fmt.Errorf("%w: %d, the newest is %d", ErrNotDurable, lsn, l.durableLSN)
 	}
-	i := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].firstLSN > lsn }) - 1
-	seg := l.segments[i]
+
+	next := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].firstLSN > lsn })
+	seg := l.segments[next-1]
 	at := seg.indexEntryBefore(lsn)
 	if seg == r.segment && r.nextRecord.lsn <= lsn && r.nextRecord.lsn > at.lsn {
 		at = r.nextRecord

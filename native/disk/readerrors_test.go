@@ -2,6 +2,7 @@ package disk_test
 
 import (
 	"bytes"
+	"errors"
 	"strings"
 	"syscall"
 	"testing"
@@ -177,4 +178,74 @@ func openLogIn(dir disk.FS) (*disk.Log, error) {
 	return disk.Open("d", disk.Options{FS: dir, KeepSummary: true,
 		SegmentBytes: 1 << 20, BatchBytes: 384 << 10,
 		Header: func(b []byte) []byte { return append(b, 'h') }})
+}
+
+// failEachCall runs an operation once for each of its calls that can return the error, on a log
+// with two segments, and makes that call fail.
+func failEachCall(t *testing.T, errno syscall.Errno, run func(l *disk.Log, second uint64) error,
+	check func(l *disk.Log, failed memfs.Call, err error)) {
+	for number := 1; ; number++ {
+		d := memfs.New(8 << 20)
+		l := openOnDisk(t, d)
+		second := fillTwoSegments(t, l)
+		var failed memfs.Call
+		count := 0
+		d.FailCallsWith(errno, func(c memfs.Call) bool {
+			if !c.CanReturn(errno) {
+				return false
+			}
+			count++
+			if count == number {
+				failed = c
+			}
+			return count == number
+		})
+		err := run(l, second)
+		d.FailCalls(nil)
+		if count < number {
+			return
+		}
+		check(l, failed, err)
+	}
+}
+
+func TestErrNoRoomAlwaysMeansThatTheLogStillWorks(t *testing.T) {
+	rollAndRelease := func(l *disk.Log, second uint64) error {
+		if _, err := l.Roll(); err != nil {
+			return err
+		}
+		return l.Release(second)
+	}
+	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EACCES, syscall.EMFILE} {
+		failEachCall(t, errno, rollAndRelease, func(l *disk.Log, failed memfs.Call, err error) {
+			if errors.Is(err, disk.ErrNoRoom) {
+				require.NotErrorIs(t, err, disk.ErrDead, "%v: %v", errno, failed)
+				require.NoError(t, syncRecord(t, l), "%v: %v", errno, failed)
+			}
+		})
+	}
+}
+
+func TestSnapshotIsNotCommittedUnlessEveryChangeSucceeds(t *testing.T) {
+	write := func(l *disk.Log, _ uint64) error {
+		w, err := l.Snapshots().Create(7)
+		if err != nil {
+			return err
+		}
+		return w.Commit()
+	}
+	var methods []string
+	failEachCall(t, syscall.EIO, write, func(l *disk.Log, failed memfs.Call, err error) {
+		if !failed.IsChange() {
+			return
+		}
+		methods = append(methods, failed.Method)
+		require.ErrorIs(t, err, syscall.EIO, failed)
+
+		// Only the sync of the directory follows the rename.
+		numbers, err := l.Snapshots().List()
+		require.NoError(t, err)
+		require.Equal(t, failed.Method == "SyncDir", len(numbers) > 0, failed)
+	})
+	require.Subset(t, methods, []string{"WriteAt", "Sync", "Rename", "SyncDir"})
 }

@@ -8,9 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // ReadOnly returns an FS, for use as Options.FS, that inspects an existing log without changing it.
@@ -22,7 +23,7 @@ import (
 // The error wraps fs.ErrNotExist if the directory holds no log.
 func ReadOnly(dir string) (FS, error) {
 	files := &readOnlyFS{osFS{dir: dir}}
-	_, err := os.Stat(filepath.Join(dir, manifestName))
+	_, err := os.Stat(filepath.Join(dir, datafile.Manifest))
 	if err == nil {
 		return files, nil
 	}
@@ -31,13 +32,13 @@ func ReadOnly(dir string) (FS, error) {
 	names, listErr := files.List()
 	switch {
 	case slices.ContainsFunc(names, func(name string) bool {
-		return strings.HasPrefix(name, "log-") || slices.Contains(logSummaryFileNames[:], name)
+		return datafile.IsSegment(name) || datafile.IsSummary(name)
 	}):
 		return files, nil
 	case errors.Is(err, syscall.ENOTDIR), Missing(err) && (listErr == nil || Missing(listErr)):
 		return nil, fmt.Errorf("disk: %s is not a node's data directory: %w", dir, err)
 	}
-	return nil, cmp.Or(listErr, wrapUnreadableBlockError(manifestName, 0, err))
+	return nil, cmp.Or(listErr, wrapUnreadableBlockError(datafile.Manifest, 0, err))
 }
 
 // SnapshotsIn gives access to the snapshots of a directory whose log may be damaged.
@@ -58,7 +59,8 @@ func firstReadableHeader(dir FS) (ID, []byte, error) {
 		var id ID
 		var err error
 		s := &segment{name: segmentName(seq), seq: seq}
-		if s.file, err = dir.Open(s.name); err == nil {
+		s.file, err = dir.Open(s.name)
+		if err == nil {
 			id, err = s.readHeader()
 			s.file.Close()
 		}

@@ -46,7 +46,8 @@ func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]possibleRecord, err
 			if err != nil {
 				return nil, err
 			}
-			sum, off = crc32.Update(sum, crc32cTable, b), off+n
+			sum = crc32.Update(sum, crc32cTable, b)
+			off += n
 		}
 		if sum == l.expectedCRC {
 			whole = append(whole, l)
@@ -86,13 +87,17 @@ func (r *logReplayer) scanForPossibleRecords(s *segment) (found []possibleRecord
 			} else if f := decodeFrameHeader(b[at:]); f.isPlausible(s, off+int64(at)) {
 				before := crc32.Update(sum, crc32cTable, b[:at+crcBytes])
 				own := binary.LittleEndian.Uint32(b[at:])
-				found = append(found, possibleRecord{frameHeader: f, offset: off + int64(at),
-					expectedCRC: own ^ shiftCRC(before^s.crcSalt,
-						frameHeaderBytes-crcBytes+f.length)})
+				coveredBytes := frameHeaderBytes - crcBytes + f.length
+				found = append(found, possibleRecord{
+					frameHeader: f,
+					offset:      off + int64(at),
+					expectedCRC: own ^ shiftCRC(before^s.crcSalt, coveredBytes),
+				})
 			}
 
 			sum = crc32.Update(sum, crc32cTable, b[:at+1])
-			b, off = b[at+1:], off+int64(at+1)
+			b = b[at+1:]
+			off += int64(at + 1)
 		}
 	}
 	return found, nil
@@ -121,10 +126,12 @@ func findFrameOffset(b []byte, from, n uint64) (at int, found bool) {
 // shiftCRC returns the XOR of two CRCs of the same n bytes, given the XOR d of their initial
 // values. The result is d times x^(8n), modulo the CRC polynomial.
 func shiftCRC(d uint32, n int) uint32 {
-	for power := uint32(1) << (31 - 8); n > 0; n, power = n/2, multiplyModCRCPoly(power, power) {
+	power := uint32(1) << (31 - 8) // x^8
+	for ; n > 0; n /= 2 {
 		if n%2 == 1 {
 			d = multiplyModCRCPoly(d, power)
 		}
+		power = multiplyModCRCPoly(power, power)
 	}
 	return d
 }
@@ -134,7 +141,7 @@ func shiftCRC(d uint32, n int) uint32 {
 func multiplyModCRCPoly(a, b uint32) (product uint32) {
 	for ; a != 0; a <<= 1 {
 		product ^= b * (a >> 31)
-		b = b>>1 ^ crc32.Castagnoli*(b&1)
+		b = (b >> 1) ^ (crc32.Castagnoli * (b & 1))
 	}
 	return product
 }

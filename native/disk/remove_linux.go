@@ -74,10 +74,11 @@ func truncateGradually(file *os.File, size int64) {
 // file open.
 func fileHasNoOtherUsers(file *os.File) bool {
 	lease := func(kind int) bool {
-		return retryInterrupted(func() error {
+		err := retryInterrupted(func() error {
 			_, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, kind)
 			return err
-		}) == nil
+		})
+		return err == nil
 	}
 	return isUnlinked(file) && lease(unix.F_WRLCK) && lease(unix.F_UNLCK)
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // CheckHeads rereads the manifest file, DISK, the summary, and the header of each segment. It opens
@@ -33,7 +35,7 @@ func (l *Log) checkHeads() error {
 		return err
 	}
 	if m.id != l.id || (m != l.manifest && !l.manifestStale) {
-		return newCorruptError(manifestName, 0,
+		return newCorruptError(datafile.Manifest, 0,
 			"the file is missing, or has changed since it was written")
 	}
 
@@ -97,9 +99,12 @@ func (l *Log) Roll() (first uint64, err error) {
 	if err := l.flush(); err != nil {
 		return 0, err
 	}
-	if err := l.rollSegment(); errors.Is(err, ErrNoRoom) {
+
+	err = l.rollSegment()
+	if errors.Is(err, ErrNoRoom) {
 		return 0, err
-	} else if err != nil {
+	}
+	if err != nil {
 		return 0, l.markFailed(err)
 	}
 	return l.segments[len(l.segments)-1].firstLSN, nil

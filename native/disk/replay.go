@@ -203,7 +203,9 @@ func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 	resumed = len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn <= end
 	if resumed {
 		f := r.recordsPastDamage[0]
-		g.Next, g.Bytes = f.lsn, max(f.offset-r.offset-int64(f.lsn-r.nextLSN)*frameHeaderBytes, -1)
+		g.Next = f.lsn
+		frameBytes := int64(f.lsn-r.nextLSN) * frameHeaderBytes
+		g.Bytes = max(f.offset-r.offset-frameBytes, -1)
 		r.resumePastDamage(s)
 	}
 	if !resumed && i+1 == len(r.log.segments) {
@@ -230,8 +232,8 @@ func (r *logReplayer) resumePastDamage(s *segment) {
 // durableEndLSN returns the LSN after the last record of the i-th segment that is known to have
 // been durable, and describes the proof.
 func (r *logReplayer) durableEndLSN(i int) (end uint64, proof string) {
-	if l := r.log; i+1 < len(l.segments) {
-		next := l.segments[i+1]
+	if i+1 < len(r.log.segments) {
+		next := r.log.segments[i+1]
 		return next.firstLSN, fmt.Sprintf("%s begins with record %d", next.name, next.firstLSN)
 	}
 
@@ -292,7 +294,8 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 // record at r.offset. It reads the rest of a segment only once, however many gaps there are.
 func (r *logReplayer) findRecordsPastDamage(s *segment) (err error) {
 	if !r.hasScannedPastDamage {
-		if r.recordsPastDamage, err = r.intactRecordsPastDamage(s); err != nil {
+		r.recordsPastDamage, err = r.intactRecordsPastDamage(s)
+		if err != nil {
 			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.offset, err)
 		}
 		// A misdirected write can put later records before earlier ones.

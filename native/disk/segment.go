@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 const (
@@ -15,9 +17,6 @@ const (
 
 	// indexStrideBytes is the minimum distance between two entries in a segment's index.
 	indexStrideBytes = 32 << 10
-
-	nextSegmentName  = "next"
-	spareSegmentName = "spare"
 )
 
 // segment is one file of the log.
@@ -47,7 +46,8 @@ type segment struct {
 // A small batch that pays this cost therefore also initializes the blocks for the batches that
 // follow. trailer is the size of the trailer, which precedes the zeros.
 func (s *segment) zeroFillLength(b *recordBatch, trailer int) int {
-	const small, ahead = 32 << 10, 256 << 10
+	const small = 32 << 10
+	const ahead = 256 << 10
 	end := b.fileOffset + int64(roundUpToBlock(b.usedBytes)+trailer)
 	if b.usedBytes > small {
 		s.lastLargeBatchEnd = end
@@ -67,7 +67,7 @@ type indexEntry struct {
 	offset int64
 }
 
-func segmentName(seq uint64) string { return fmt.Sprintf("log-%08d", seq) }
+func segmentName(seq uint64) string { return fmt.Sprintf("%s%08d", datafile.SegmentPrefix, seq) }
 
 // addToIndex adds a record to the index if it is at least indexStrideBytes past the previous entry.
 func (s *segment) addToIndex(lsn uint64, at int64) {
@@ -79,13 +79,7 @@ func (s *segment) addToIndex(lsn uint64, at int64) {
 // indexEntryBefore returns the last index entry at or before the record with the given LSN.
 func (s *segment) indexEntryBefore(lsn uint64) indexEntry {
 	i, found := slices.BinarySearchFunc(s.index, lsn, func(m indexEntry, lsn uint64) int {
-		switch {
-		case m.lsn < lsn:
-			return -1
-		case m.lsn > lsn:
-			return 1
-		}
-		return 0
+		return cmp.Compare(m.lsn, lsn)
 	})
 
 	if found {
@@ -156,7 +150,8 @@ func (s *segment) readHeader() (ID, error) {
 	}
 
 	end := segmentHeaderFixedBytes + int(n)
-	if b, err = w.bytesAt(0, end+headerCRCBytes); err != nil {
+	b, err = w.bytesAt(0, end+headerCRCBytes)
+	if err != nil {
 		return ID{}, err
 	}
 	if len(b) < end+headerCRCBytes || le.Uint32(b[end:]) != crc32.Checksum(b[:end], crc32cTable) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // removeObsoleteSegments deletes the segments that are older than any that the manifest lists. A
@@ -19,9 +21,11 @@ func (l *Log) removeObsoleteSegments(present []uint64) error {
 				l.manifest.oldestSegment, l.manifest.newestSegment)
 		}
 		if seq < l.manifest.oldestSegment {
-			if foreign, err := l.setAsideIfForeign(seq); err != nil {
+			foreign, err := l.setAsideIfForeign(seq)
+			if err != nil {
 				return err
-			} else if foreign {
+			}
+			if foreign {
 				continue
 			}
 			// In a damaged directory, the file may hold the only data that is left.
@@ -82,7 +86,9 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 		// Nothing refers to this file yet. Remove it and create a new one on the next attempt,
 		// because its contents are unknown after a failed sync.
 		err = wrapDiskFull(errors.Join(err, s.file.Close()))
-		_, _ = l.fs.Remove(name), l.fs.Remove(s.name) // it has one of these names
+		// The file has one of these names.
+		_ = l.fs.Remove(name)
+		_ = l.fs.Remove(s.name)
 		return nil, err
 	}
 	if err != nil {
@@ -96,16 +102,18 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 // openBlankSegmentFile opens a file for a new segment, and returns its name. It reuses the file of
 // a discarded segment if there is one.
 func (l *Log) openBlankSegmentFile(s *segment) (name string, err error) {
-	if s.file, err = l.fs.Open(spareSegmentName); err == nil {
-		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseStaleHeader() == nil {
+	s.file, err = l.fs.Open(datafile.SpareSegment)
+	if err == nil {
+		size, err := s.file.Size()
+		if err == nil && size == s.size && s.eraseStaleHeader() == nil {
 			s.writeHighWaterMark = size
-			return spareSegmentName, nil
+			return datafile.SpareSegment, nil
 		}
 		s.file.Close()
 	}
 
 	s.file, err = l.createSegmentFile()
-	return nextSegmentName, err
+	return datafile.NextSegment, err
 }
 
 // eraseStaleHeader durably erases a header with this segment's number, which a crash in newSegment
@@ -135,10 +143,11 @@ func (l *Log) rollSegment() error {
 
 	last := l.segments[len(l.segments)-1]
 	var s *segment
-	if err := retryIfDeleted(func() (err error) {
+	err := retryIfDeleted(func() (err error) {
 		s, err = l.newSegment(last.seq+1, l.nextLSN)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 
@@ -192,21 +201,28 @@ func (l *Log) Release(below uint64) error {
 	l.mu.Lock()
 	err := l.checkWritable()
 	l.mu.Unlock()
+
+	if err != nil {
+		return err
+	}
+
 	n := 0
-	for err == nil && n+1 < len(l.segments) && l.segments[n+1].firstLSN <= below {
+	for n+1 < len(l.segments) && l.segments[n+1].firstLSN <= below {
 		n++
 	}
-	if err != nil || n == 0 {
-		return err
+	if n == 0 {
+		return nil
 	}
 
 	// Update the manifest first, so that a crash can leave unused files behind, but never a missing
 	// segment.
 	named := l.manifest
 	named.oldestSegment = l.segments[n].seq
-	if err := l.writeManifest(named); errors.Is(err, ErrNoRoom) {
+	err = l.writeManifest(named)
+	if errors.Is(err, ErrNoRoom) {
 		return err
-	} else if err != nil {
+	}
+	if err != nil {
 		return l.markFailed(err)
 	}
 
@@ -256,11 +272,11 @@ func (l *Log) dropSegments(n int) error {
 		}
 
 		switch {
-		case aside || err != nil:
+		case aside || err != nil: // there is nothing more to do with this file
 		// Never rename over an existing spare file: the rename would block until that file's blocks
 		// are freed.
 		case !l.hasSpareSegment && s.size == l.opt.SegmentBytes:
-			err = l.fs.Rename(s.name, spareSegmentName)
+			err = l.fs.Rename(s.name, datafile.SpareSegment)
 			l.mu.Lock()
 			l.hasSpareSegment = err == nil
 			l.mu.Unlock()

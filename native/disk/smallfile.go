@@ -5,20 +5,25 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // ReadFile returns the contents of a small file in the log's directory. If the file does not exist,
 // the error wraps fs.ErrNotExist.
 func (l *Log) ReadFile(name string) ([]byte, error) {
 	b, err := l.fs.ReadFile(name)
+	_, known := l.knownFiles.Load(name)
 	// A lookup can fail although there is no such file, and some files count by merely existing.
-	if _, known := l.knownFiles.Load(name); err != nil && !Missing(err) && !known {
+	if err != nil && !Missing(err) && !known {
 		if names, _ := l.fs.List(); !slices.Contains(names, name) {
 			return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 		}
 	}
+
+	err = withAdvice(err)
 	// Most callers can do without their file, and would let a failing disk go unnoticed.
-	if err = withAdvice(err); err != nil && !Missing(err) {
+	if err != nil && !Missing(err) {
 		l.opt.Logger.Warn("a file cannot be read", "dir", l.dir, "file", name, "err", err)
 	}
 	return b, err
@@ -90,18 +95,21 @@ func replaceFile(dir FS, name string, b []byte) error {
 }
 
 func writeAndRename(dir FS, name string, b []byte) error {
-	f, err := dir.Create(name+".new", 0)
+	f, err := dir.Create(name+datafile.UnfinishedSuffix, 0)
 	if err != nil {
 		return err
 	}
-	if _, err = f.WriteAt(b, 0); err == nil {
+
+	_, err = f.WriteAt(b, 0)
+	if err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = dir.Rename(name+".new", name)
+	err = errors.Join(err, f.Close())
+	if err == nil {
+		err = dir.Rename(name+datafile.UnfinishedSuffix, name)
 	}
 	if err != nil {
-		return errors.Join(err, dir.Remove(name+".new"))
+		return errors.Join(err, dir.Remove(name+datafile.UnfinishedSuffix))
 	}
 	return dir.SyncDir()
 }

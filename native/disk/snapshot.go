@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A snapshot is a file in the log's directory that is written once and never changed. Integers are
@@ -33,9 +35,6 @@ const (
 	chunkHeaderBytes      = 8
 	snapshotChunkBytes    = 64 << 10
 	maxSnapshotChunkBytes = 1 << 20
-	snapshotFilePrefix    = "snap-"
-	tempSnapshotName      = "snapshot.new"
-	incomingSnapshotName  = "snapshot.part"
 )
 
 // Snapshots manages the snapshots in a log's directory. It may be used concurrently with the log.
@@ -53,7 +52,7 @@ func (l *Log) Snapshots() *Snapshots {
 
 // SnapshotName returns the file name of the snapshot with the given number.
 func SnapshotName(number uint64) string {
-	return fmt.Sprintf("%s%020d", snapshotFilePrefix, number)
+	return fmt.Sprintf("%s%020d", datafile.SnapshotPrefix, number)
 }
 
 // List returns the numbers of all snapshots, newest first.
@@ -65,7 +64,7 @@ func (s *Snapshots) List() ([]uint64, error) {
 
 	var out []uint64
 	for _, name := range names {
-		digits, ok := strings.CutPrefix(name, snapshotFilePrefix)
+		digits, ok := strings.CutPrefix(name, datafile.SnapshotPrefix)
 		n, err := strconv.ParseUint(digits, 10, 64)
 		if ok && err == nil && name == SnapshotName(n) {
 			out = append(out, n)
@@ -129,7 +128,7 @@ type SnapshotWriter struct {
 
 // Create starts a new snapshot, replacing any that was started but not committed.
 func (s *Snapshots) Create(number uint64) (*SnapshotWriter, error) {
-	file, err := newFileAppender(s.fs, tempSnapshotName)
+	file, err := newFileAppender(s.fs, datafile.TempSnapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -186,11 +185,13 @@ func (w *SnapshotWriter) Commit() error {
 	}
 
 	total := binary.LittleEndian.AppendUint64(nil, w.payloadBytes)
-	b := binary.LittleEndian.AppendUint32(make([]byte, 4), crc32.Update(w.crc, crc32cTable, total))
+	crc := crc32.Update(w.crc, crc32cTable, total)
+	b := make([]byte, 4) // a length of 0 marks the end of the chunks
+	b = binary.LittleEndian.AppendUint32(b, crc)
 	w.writeRaw(append(b, total...))
 
 	defer w.snapshots.writtenBytes.Store(0)
-	return w.snapshots.commit(w.file, tempSnapshotName, w.number, w.err)
+	return w.snapshots.commit(w.file, datafile.TempSnapshot, w.number, w.err)
 }
 
 // commit syncs and closes a finished file, and renames it to the snapshot's final name. If err is
@@ -199,10 +200,13 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	if err == nil {
 		err = file.Sync()
 	}
+	err = errors.Join(err, file.Close())
+
 	// A disk that has damaged one file may damage its replacement too. Find that out while the old
 	// files are still in place.
-	if err = errors.Join(err, file.Close()); err == nil && s.damagedFiles.hasAny() {
-		if err = s.verify(name, number); err == nil {
+	if err == nil && s.damagedFiles.hasAny() {
+		err = s.verify(name, number)
+		if err == nil {
 			err = s.setAsideIfCorrupt(number)
 		}
 	}
@@ -247,7 +251,7 @@ func (s *Snapshots) setAsideIfCorrupt(number uint64) error {
 // Abort discards the unfinished snapshot.
 func (w *SnapshotWriter) Abort() error {
 	defer w.snapshots.writtenBytes.Store(0)
-	return errors.Join(w.file.Close(), w.snapshots.fs.Remove(tempSnapshotName))
+	return errors.Join(w.file.Close(), w.snapshots.fs.Remove(datafile.TempSnapshot))
 }
 
 // SnapshotPart is a snapshot file that is being received piece by piece, usually from another node.
@@ -259,7 +263,7 @@ type SnapshotPart struct {
 
 // Receive starts receiving a snapshot, replacing any whose transfer was started but not committed.
 func (s *Snapshots) Receive(number uint64) (*SnapshotPart, error) {
-	file, err := s.fs.Create(incomingSnapshotName, 0)
+	file, err := s.fs.Create(datafile.IncomingSnapshot, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -271,18 +275,18 @@ func (p *SnapshotPart) WriteAt(b []byte, at int64) (int, error) { return p.file.
 
 // Open opens the received data for reading, like Snapshots.Open.
 func (p *SnapshotPart) Open() (*SnapshotReader, error) {
-	return p.snapshots.open(incomingSnapshotName, p.number)
+	return p.snapshots.open(datafile.IncomingSnapshot, p.number)
 }
 
 // Commit makes the snapshot durable under its final name. It does not check the contents, so the
 // caller must first read the snapshot to its end.
 func (p *SnapshotPart) Commit() error {
-	return p.snapshots.commit(p.file, incomingSnapshotName, p.number, nil)
+	return p.snapshots.commit(p.file, datafile.IncomingSnapshot, p.number, nil)
 }
 
 // Abort discards the data received so far.
 func (p *SnapshotPart) Abort() error {
-	return errors.Join(p.file.Close(), p.snapshots.fs.Remove(incomingSnapshotName))
+	return errors.Join(p.file.Close(), p.snapshots.fs.Remove(datafile.IncomingSnapshot))
 }
 
 // Missing reports whether err means that the snapshot does not exist.

@@ -143,7 +143,8 @@ func (r *SnapshotReader) readNextChunk() error {
 
 	r.offset += int64(chunkHeaderBytes + size)
 	if n > 0 {
-		r.chunk, r.payloadBytes = b, r.payloadBytes+uint64(n)
+		r.chunk = b
+		r.payloadBytes += uint64(n)
 		return nil
 	}
 
@@ -164,11 +165,15 @@ func (r *SnapshotReader) Close() error { return r.file.Close() }
 func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64, err error) {
 	r := SnapshotReader{name: SnapshotName(number)}
 	defer func() { err = s.damagedFiles.addFromError(wrapUnreadableBlockError(r.name, at, err)) }()
-	if r.file, err = s.fs.OpenBuffered(r.name); err != nil {
+
+	r.file, err = s.fs.OpenBuffered(r.name)
+	if err != nil {
 		return 0, 0, err
 	}
 	defer r.Close()
-	if size, err = r.file.Size(); err != nil || at < 0 {
+
+	size, err = r.file.Size()
+	if err != nil || at < 0 {
 		return 0, size, err
 	}
 
@@ -187,7 +192,9 @@ func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64,
 // verifyByteRange checks the chunks that overlap the bytes from lo to hi of a file of the given
 // size. All chunks but the last have the same length, so it can start at any of them.
 func (r *SnapshotReader) verifyByteRange(number uint64, lo, hi, size int64) error {
-	const stride, ending = chunkHeaderBytes + snapshotChunkBytes, chunkHeaderBytes + 8
+	const stride = chunkHeaderBytes + snapshotChunkBytes
+	const ending = chunkHeaderBytes + 8
+
 	err := r.readHeader(number)
 	skipped := (min(lo, size-ending-1) - snapshotHeaderBytes) / stride
 	if err == nil && skipped > 0 {
@@ -196,7 +203,8 @@ func (r *SnapshotReader) verifyByteRange(number uint64, lo, hi, size int64) erro
 		if err != nil {
 			return err
 		}
-		r.offset, r.payloadBytes = r.offset+skipped*stride, uint64(skipped*snapshotChunkBytes)
+		r.offset += skipped * stride
+		r.payloadBytes = uint64(skipped * snapshotChunkBytes)
 		r.crc = binary.LittleEndian.Uint32(previous[4:])
 	}
 

@@ -6,15 +6,13 @@ import (
 	"regexp"
 	"slices"
 	"syscall"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // ErrNoRoom reports that the disk is full and that nothing else went wrong. The log is unchanged,
 // and the operation may be retried.
 var ErrNoRoom = errors.New("disk: not enough free space")
-
-// ballastFileName is the name of a small file that reserves space. It is deleted when the disk is
-// too full to write the manifest or another small file.
-const ballastFileName = "ballast"
 
 // Full reports whether err means that the disk is full or a quota is exhausted.
 func Full(err error) bool {
@@ -98,7 +96,8 @@ func segmentBytesForDiskSize(all int64) int64 {
 	if all == 0 {
 		return DefaultSegmentBytes
 	}
-	return min(max(all/32>>20<<20, 8<<20), DefaultSegmentBytes)
+	size := (all / 32) >> 20 << 20 // rounded down to whole MiB
+	return min(max(size, 8<<20), DefaultSegmentBytes)
 }
 
 // createSegmentFile creates and preallocates the file for a new segment.
@@ -113,15 +112,16 @@ func (l *Log) createSegmentFile() (File, error) {
 	// If no space is reserved for a snapshot, try even if the disk seems too full, because the file
 	// system may report its free space wrongly.
 	if !tooFew || floor == 0 {
-		f, err = l.fs.Create(nextSegmentName, l.opt.SegmentBytes)
+		f, err = l.fs.Create(datafile.NextSegment, l.opt.SegmentBytes)
 		if !Full(err) {
 			return f, err
 		}
 	}
 
 	if tooFew {
-		return nil, fmt.Errorf("%w in %s: the next log file needs %d MiB, but only %d MiB are "+
-			"free", ErrNoRoom, l.dir, (need+1<<20-1)>>20, free>>20)
+		needMiB := (need + (1 << 20) - 1) >> 20 // rounded up
+		return nil, fmt.Errorf("%w in %s: the next log file needs %d MiB, but only %d MiB are free",
+			ErrNoRoom, l.dir, needMiB, free>>20)
 	}
 	return nil, wrapDiskFull(err)
 }
@@ -130,7 +130,7 @@ func (l *Log) createSegmentFile() (File, error) {
 // exists to reserve space for this. If the disk is still too full, the old manifest stays in place.
 // The caller holds ioMu.
 func (l *Log) writeManifest(m manifest) error {
-	err := l.replaceSmallFile(manifestName, m.encode())
+	err := l.replaceSmallFile(datafile.Manifest, m.encode())
 	if err == nil {
 		l.manifest = m
 		l.manifestStale = false
@@ -142,11 +142,12 @@ func (l *Log) writeManifest(m manifest) error {
 // some space, and tries again. The caller holds ioMu.
 func (l *Log) replaceSmallFile(name string, b []byte) error {
 	err := replaceFile(l.fs, name, b)
-	if Full(err) && l.fs.Remove(ballastFileName) == nil {
+	if Full(err) && l.fs.Remove(datafile.Ballast) == nil {
 		l.hasBallastFile = false
 		l.ballastWritten.Store(false)
 		// Some file systems free the blocks only once the removal is durable.
-		if err = l.fs.SyncDir(); err == nil {
+		err = l.fs.SyncDir()
+		if err == nil {
 			err = replaceFile(l.fs, name, b)
 		}
 	}
@@ -162,14 +163,14 @@ func (l *Log) replaceSmallFile(name string, b []byte) error {
 func (l *Log) ensureBallastFile() {
 	if !l.hasBallastFile {
 		size := max(4*blockBytes, roundDownToBlock(l.opt.SegmentBytes/256))
-		if f, err := l.fs.Create(ballastFileName, size); err == nil {
+		if f, err := l.fs.Create(datafile.Ballast, size); err == nil {
 			l.hasBallastFile = f.Close() == nil
 		}
 	}
 
 	// probeWithoutMetadata needs a block that has been written before.
 	if l.hasBallastFile && l.opt.KeepSummary && !l.ballastWritten.Load() {
-		err := overwriteFile(l.fs, ballastFileName, alignedBuffer(blockBytes))
+		err := overwriteFile(l.fs, datafile.Ballast, alignedBuffer(blockBytes))
 		l.ballastWritten.Store(err == nil)
 	}
 }

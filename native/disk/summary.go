@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A Summary describes the records up to LSN, all of which were durable when it was made. The log
@@ -23,8 +25,6 @@ const (
 	batchTrailerMagic  = "synodtr1"
 	trailerHeaderBytes = 24 // bytes before a trailer's data
 )
-
-var logSummaryFileNames = [2]string{"SUMMARY-1", "SUMMARY-2"}
 
 // logSummaryFile is the content of one copy of the summary.
 type logSummaryFile struct {
@@ -75,8 +75,13 @@ func (f *logSummaryFile) encode() []byte {
 	le := binary.LittleEndian
 	// Append cannot fail, because both types have a fixed size.
 	b, _ := binary.Append([]byte(summaryFileMagic), le, summaryFileHeader{
-		f.diskID, f.generation, f.LSN, f.oldestSegment,
-		uint32(len(f.segments)), uint32(len(f.Data))})
+		ID:        f.diskID,
+		Writes:    f.generation,
+		LSN:       f.LSN,
+		Oldest:    f.oldestSegment,
+		Places:    uint32(len(f.segments)),
+		DataBytes: uint32(len(f.Data)),
+	})
 	b, _ = binary.Append(b, le, f.segments)
 	b = append(b, f.Data...)
 	b = le.AppendUint32(b, crc32.Checksum(b, crc32cTable))
@@ -96,13 +101,21 @@ func parseSummaryFile(b []byte) *logSummaryFile {
 	if !known || err != nil || h.Oldest == 0 || h.Places == 0 {
 		return nil
 	}
-	data := int64(len(summaryFileMagic)+n) + int64(h.Places)*int64(binary.Size(segmentInfo{}))
+
+	placesBytes := int64(h.Places) * int64(binary.Size(segmentInfo{}))
+	data := int64(len(summaryFileMagic)+n) + placesBytes
 	end := data + int64(h.DataBytes)
 	if end+4 > int64(len(b)) || le.Uint32(b[end:]) != crc32.Checksum(b[:end], crc32cTable) {
 		return nil
 	}
-	f := &logSummaryFile{Summary{h.LSN, b[data:end:end]}, h.ID, h.Writes, h.Oldest,
-		make([]segmentInfo, h.Places)}
+
+	f := &logSummaryFile{
+		Summary:       Summary{h.LSN, b[data:end:end]},
+		diskID:        h.ID,
+		generation:    h.Writes,
+		oldestSegment: h.Oldest,
+		segments:      make([]segmentInfo, h.Places),
+	}
 	_, _ = binary.Decode(rest[n:], le, f.segments) // the length was checked above
 	return f
 }
@@ -111,19 +124,22 @@ func parseSummaryFile(b []byte) *logSummaryFile {
 // is zero, it ignores the summaries of other disks.
 func (l *Log) readSummaryFiles(id ID) (newer *logSummaryFile, err error) {
 	var unreadable []error
-	for i, name := range logSummaryFileNames {
+	for i, name := range datafile.Summaries {
 		b, err := readSmallFile(l.fs, name)
 		// A failed lookup of a copy that does not exist is no damage.
 		if _, listed := l.knownFiles.Load(name); Missing(err) || !listed {
 			continue
 		}
-		if damage := (*CorruptError)(nil); errors.As(err, &damage) {
+		var damage *CorruptError
+		if errors.As(err, &damage) {
 			l.opt.Logger.Warn("a copy of the log's summary cannot be read", "dir", l.dir,
 				"err", damage.Finding())
 		} else if err != nil {
 			return nil, err
 		}
-		switch f := parseSummaryFile(b); {
+
+		f := parseSummaryFile(b)
+		switch {
 		case f == nil:
 			unreadable = append(unreadable,
 				newCorruptError(name, 0, "not a valid summary of the log"))
@@ -167,8 +183,10 @@ func (l *Log) writeSummaryFiles() error {
 	f := &k.latest
 
 	l.mu.Lock()
-	f.diskID, f.generation = l.id, f.generation+1
-	f.oldestSegment, f.segments = l.segments[0].seq, nil
+	f.diskID = l.id
+	f.generation++
+	f.oldestSegment = l.segments[0].seq
+	f.segments = nil
 	for _, s := range l.segments {
 		f.segments = append(f.segments, segmentInfo{s.firstLSN, s.size, s.dataOffset, s.crcSalt})
 	}
@@ -179,11 +197,11 @@ func (l *Log) writeSummaryFiles() error {
 	for _, i := range [...]int{k.copyToWriteFirst, 1 - k.copyToWriteFirst} {
 		// Overwriting needs no free space and changes no metadata. It fails if the file is missing
 		// or lies on bad blocks, and a new file solves both problems.
-		err := overwriteFile(l.fs, logSummaryFileNames[i], b)
+		err := overwriteFile(l.fs, datafile.Summaries[i], b)
 		// If the whole device fails, a new file would do harm; see probeWithoutMetadata.
-		deviceFails := isDeviceError(err) && l.rewriteAnyOf(logSummaryFileNames[1-i]) != nil
+		deviceFails := isDeviceError(err) && l.rewriteAnyOf(datafile.Summaries[1-i]) != nil
 		if err != nil && !deviceFails {
-			err = replaceFile(l.fs, logSummaryFileNames[i], b)
+			err = replaceFile(l.fs, datafile.Summaries[i], b)
 		}
 		if err != nil {
 			k.copyToWriteFirst = i
@@ -221,7 +239,8 @@ func (l *Log) checkSummaryFiles() error {
 	if !k.bothWritten {
 		return nil
 	}
-	for _, name := range logSummaryFileNames {
+
+	for _, name := range datafile.Summaries {
 		b, err := readSmallFile(l.fs, name)
 		if err != nil && !Missing(err) {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 func summaryOptions(fs FS) Options {
@@ -107,7 +108,7 @@ func TestMisdirectedWriteOfTheLastBlockDoesNotShortenTheLog(t *testing.T) {
 }
 
 func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
-	for _, name := range logSummaryFileNames {
+	for _, name := range datafile.Summaries {
 		fs := partlySummarizedLog(t, 1, 2)
 		outdated := slices.Clone(fs.names[name].visible)
 		l, _, _ := surveyDamage(t, fs)
@@ -129,7 +130,7 @@ func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
 
 func TestDirectoryWithOnlyLogSummaryFilesReportsItsRecordsAsLost(t *testing.T) {
 	fs := partlySummarizedLog(t, 9, 9)
-	delete(fs.names, manifestName)
+	delete(fs.names, datafile.Manifest)
 	delete(fs.names, segmentName(1))
 	_, _, gaps := surveyDamage(t, fs)
 	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
@@ -153,7 +154,7 @@ func TestNewSegmentWithALostHeaderIsReadUsingTheLogSummaryFile(t *testing.T) {
 
 func TestOpenFailsIfTheNewestSegmentAndLogSummaryFilesAreMissing(t *testing.T) {
 	fs := partlySummarizedLog(t, 65, 65)
-	for _, name := range []string{segmentName(2), logSummaryFileNames[0], logSummaryFileNames[1]} {
+	for _, name := range []string{segmentName(2), datafile.Summaries[0], datafile.Summaries[1]} {
 		delete(fs.names, name)
 	}
 	_, err := Open("mem", summaryOptions(fs))
@@ -168,7 +169,23 @@ func TestUnknownSegmentWithoutAHeaderIsReportedAndQuarantined(t *testing.T) {
 	require.Contains(t, fs.names, segmentName(2))
 	_, err := l.Roll()
 	require.NoError(t, err)
-	require.Contains(t, fs.names, quarantinePrefix+segmentName(2))
+	require.Contains(t, fs.names, datafile.DamagedPrefix+segmentName(2))
+}
+
+func TestOpenFailsIfTheSummaryLacksBothOfTheLastTwoDamagedSegments(t *testing.T) {
+	older := partlySummarizedLog(t, 1, 1)
+	fs := older.clone()
+	l, _, _ := surveyDamage(t, fs)
+	writeWithTrailers(t, l, 64)
+	fs = fs.kill()
+	for _, name := range datafile.Summaries {
+		fs.names[name] = older.names[name]
+	}
+	clear(fs.segmentBlock(2, 0))
+	require.NoError(t, replaceFile(fs, segmentName(3), []byte("unknown")))
+
+	_, err := Open("mem", summaryOptions(fs))
+	require.ErrorAs(t, err, new(*CorruptError))
 }
 
 // badBlockFS is a directory in which one block of the first segment cannot be read.
@@ -272,8 +289,8 @@ func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
 }
 
 func TestHeaderCheckDetectsFilesDeletedWhileTheLogIsOpen(t *testing.T) {
-	for _, name := range []string{segmentName(1), manifestName,
-		logSummaryFileNames[0], logSummaryFileNames[1]} {
+	for _, name := range []string{segmentName(1), datafile.Manifest,
+		datafile.Summaries[0], datafile.Summaries[1]} {
 		fs := partlySummarizedLog(t, 1, 1)
 		l, _, _ := surveyDamage(t, fs)
 		require.NoError(t, l.WriteSummary(Summary{1, []byte("summary")}))
@@ -299,7 +316,7 @@ func TestDamagedSegmentsAndSnapshotsAreQuarantined(t *testing.T) {
 	first, err := l.Roll()
 	require.NoError(t, err)
 	require.NoError(t, l.Release(first))
-	quarantined := []string{quarantinePrefix + segmentName(1), quarantinePrefix + SnapshotName(7)}
+	quarantined := []string{datafile.DamagedPrefix + segmentName(1), datafile.DamagedPrefix + SnapshotName(7)}
 	names, _ := fs.List()
 	require.Subset(t, names, quarantined)
 	require.NoError(t, l.RemoveDamaged())
@@ -319,7 +336,7 @@ func TestDamagedSnapshotIsKeptUntilItsReplacementIsVerified(t *testing.T) {
 
 	w, err := s.Create(7)
 	require.NoError(t, err)
-	fs.names[tempSnapshotName].visible[0]++
+	fs.names[datafile.TempSnapshot].visible[0]++
 	require.ErrorAs(t, w.Commit(), new(*CorruptError))
 	require.Same(t, old, fs.names[SnapshotName(7)])
 }
@@ -363,7 +380,7 @@ func TestReadingADamagedPartOfASnapshotFails(t *testing.T) {
 
 func FuzzSummaryAndTrailerAreRefusedOrRoundTrip(f *testing.F) {
 	fs := partlySummarizedLog(f, 1, 2)
-	f.Add(fs.names[logSummaryFileNames[0]].visible)
+	f.Add(fs.names[datafile.Summaries[0]].visible)
 	trailer := make([]byte, blockBytes)
 	encodeBatchTrailer(trailer, 1, Summary{2, []byte("data")})
 	f.Add(trailer)
@@ -381,7 +398,7 @@ func FuzzSummaryAndTrailerAreRefusedOrRoundTrip(f *testing.F) {
 
 func TestTrimmedSegmentLeftInADamagedLogIsQuarantined(t *testing.T) {
 	for name, putBack := range map[string][]string{
-		"an earlier copy of the log beside a newer summary": {segmentName(1), manifestName},
+		"an earlier copy of the log beside a newer summary": {segmentName(1), datafile.Manifest},
 		"a crash while a repair releases the segment":       {segmentName(1)},
 	} {
 		fs := partlySummarizedLog(t, 65, 65)
@@ -397,7 +414,7 @@ func TestTrimmedSegmentLeftInADamagedLogIsQuarantined(t *testing.T) {
 			require.NoError(t, replaceFile(fs, file, b))
 		}
 		surveyDamage(t, fs)
-		require.Contains(t, fs.names, quarantinePrefix+segmentName(1), name)
+		require.Contains(t, fs.names, datafile.DamagedPrefix+segmentName(1), name)
 	}
 }
 
@@ -406,13 +423,13 @@ func TestSpareSegmentLosesItsStaleHeaderBeforeReuse(t *testing.T) {
 	l, _, _ := surveyDamage(t, fs)
 	abandoned, err := l.newSegment(2, 2)
 	require.NoError(t, err)
-	require.NoError(t, fs.Rename(abandoned.name, spareSegmentName)) // as if a crash had come first
+	require.NoError(t, fs.Rename(abandoned.name, datafile.SpareSegment)) // as if a crash had come first
 
 	l, _, _ = surveyDamage(t, fs.kill())
 	s := &segment{seq: 2, size: abandoned.size}
 	name, err := l.openBlankSegmentFile(s)
 	require.NoError(t, err)
-	require.Equal(t, spareSegmentName, name)
+	require.Equal(t, datafile.SpareSegment, name)
 	_, err = s.readHeader()
 	require.Error(t, err, "if the new header is lost, the old one must not pass for it")
 }

@@ -16,7 +16,8 @@ const (
 // os.OpenFile does not allow. The supported flags are O_RDWR, and O_CREATE together with O_TRUNC.
 func openFile(path string, flags int) (*os.File, error) {
 	const share = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
-	var access, how uint32 = windows.GENERIC_READ, windows.OPEN_EXISTING
+	var access uint32 = windows.GENERIC_READ
+	var how uint32 = windows.OPEN_EXISTING
 	if flags&os.O_RDWR != 0 {
 		access |= windows.GENERIC_WRITE
 	}

@@ -5,7 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // This file handles a directory that is deleted, moved, replaced or unmounted while its log is
@@ -13,9 +14,15 @@ import (
 
 // vanishedError is the error for a change to such a directory. Like a full disk, it leaves the log
 // unchanged and may go away, so it counts as ErrNoRoom.
-type vanishedError struct{ dir string }
+type vanishedError struct {
+	dir     string
+	statErr error // the error of the check, if that has failed
+}
 
 func (e vanishedError) Error() string {
+	if e.statErr != nil && !Missing(e.statErr) {
+		return fmt.Sprintf("disk: cannot check that %s is still in place: %v", e.dir, e.statErr)
+	}
 	return "disk: " + e.dir + " has been deleted, moved, replaced or unmounted"
 }
 
@@ -44,12 +51,14 @@ func (f *osFS) checkPresent() error {
 	}
 
 	own, err := pinned.Stat()
-	if err == nil && !f.takenOver.Load() {
-		if named, err := os.Stat(f.dir); err == nil && os.SameFile(own, named) {
-			return nil
-		}
+	if err != nil || f.takenOver.Load() {
+		return vanishedError{f.dir, err}
 	}
-	return vanishedError{f.dir}
+	named, err := os.Stat(f.dir)
+	if err != nil || !os.SameFile(own, named) {
+		return vanishedError{f.dir, err}
+	}
+	return nil
 }
 
 // ifPresent makes a change unless the directory has vanished.
@@ -60,7 +69,7 @@ func (f *osFS) ifPresent(change func() error) error {
 
 	err := change()
 	if Missing(err) && f.checkPresent() != nil { // it has vanished in between
-		return vanishedError{f.dir}
+		return vanishedError{f.dir, err}
 	}
 	return err
 }
@@ -95,11 +104,7 @@ func (l *Log) RecreateDirectory() error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(names, func(name string) bool {
-		return name == manifestName || strings.HasPrefix(name, "log-") ||
-			strings.HasPrefix(name, snapshotFilePrefix) ||
-			slices.Contains(logSummaryFileNames[:], name)
-	}) {
+	if slices.ContainsFunc(names, datafile.IsData) {
 		return fmt.Errorf("disk: %s now holds other data, which must not be overwritten", f.dir)
 	}
 

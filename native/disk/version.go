@@ -33,7 +33,10 @@ func CheckVersion(file, begins, format string) error {
 	if !named {
 		return nil
 	}
-	version = version[:len(version)-len(strings.TrimLeft(version, digits))]
+
+	afterVersion := strings.TrimLeft(version, digits)
+	version = version[:len(version)-len(afterVersion)]
+
 	e := &VersionError{File: file}
 	if _, err := fmt.Sscan(version, &e.Format); err != nil {
 		return nil

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A file from another version is not damage: the error names its format and the next step.
@@ -16,7 +18,7 @@ func TestUnknownFormatVersionIsNotReportedAsDamage(t *testing.T) {
 		"synod disk 0\n":          "DISK has format 0, and this program reads format 1: an older",
 	} {
 		dir := t.TempDir()
-		name := filepath.Join(dir, manifestName)
+		name := filepath.Join(dir, datafile.Manifest)
 		require.NoError(t, os.WriteFile(name, appendCRCLine([]byte(prefix)), 0o600))
 		_, err := Open(dir, Options{Header: func(dst []byte) []byte { return dst }})
 		var other *VersionError

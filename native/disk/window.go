@@ -68,14 +68,18 @@ func (r *bufferedBlockReader) loadRange(off, end int64) error {
 	start := roundDownToBlock(off)
 	need := int(roundUpToBlock(end) - start)
 	if need > len(r.buf) {
-		r.buf = alignedBuffer(max(need,
-			int(min(blockReaderBufferBytes, roundUpToBlock(r.fileSize)))))
+		usual := int(min(blockReaderBufferBytes, roundUpToBlock(r.fileSize)))
+		r.buf = alignedBuffer(max(need, usual))
 	}
-	r.bufOffset, r.validBytes = start, 0
-	b := r.buf[:min(int64(len(r.buf)), roundUpToBlock(r.fileSize)-start)]
+
+	r.bufOffset = start
+	r.validBytes = 0
+	size := min(int64(len(r.buf)), roundUpToBlock(r.fileSize)-start)
 	if r.readAheadEnd > 0 {
-		b = b[:min(int64(len(b)), roundUpToBlock(max(end, r.readAheadEnd))-start)]
+		size = min(size, roundUpToBlock(max(end, r.readAheadEnd))-start)
 	}
+	b := r.buf[:size]
+
 	if err := r.readBlocks(b, start); err != nil {
 		return err
 	}
@@ -89,7 +93,9 @@ func (r *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 	// A direct read that continues at the unaligned end of a file may fail instead of reporting
 	// that end.
 	atUnalignedEnd := n%blockBytes != 0 && errors.Is(err, syscall.EINVAL)
-	switch damage, _ := isDamage(err); {
+	damage, _ := isDamage(err)
+
+	switch {
 	case n == len(b):
 		return nil
 	case errors.Is(err, io.EOF) || atUnalignedEnd:
@@ -138,6 +144,7 @@ func (r *bufferedBlockReader) readRecord(s *segment, off int64, lsn uint64) (
 // isPlausible reports whether f could be a valid frame at offset off of s: its record must end
 // within the file, and its batch must start in this segment.
 func (f frameHeader) isPlausible(s *segment, off int64) bool {
-	return f.length > 0 && int64(f.length) <= s.size-off-frameHeaderBytes &&
-		uint64(f.indexInBatch) <= f.lsn-s.firstLSN && f.lsn >= s.firstLSN
+	endsInFile := f.length > 0 && int64(f.length) <= s.size-off-frameHeaderBytes
+	batchStartsHere := f.lsn >= s.firstLSN && uint64(f.indexInBatch) <= f.lsn-s.firstLSN
+	return endsInFile && batchStartsHere
 }

@@ -249,19 +249,28 @@ func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	}
 	stream, err := e.checkAccess(idle, "/etcdserverpb.Watch/Watch", nil)
 	require.NoError(t, err)
-	before := e.usersAndRoles()
-	minutes.Store(4)
-	u.ok(e.authorize(used, nil))
-	require.Eventually(t, func() bool { return e.usersAndRoles() != before },
-		time.Minute, time.Millisecond)
-	minutes.Store(8)
-	u.ok(e.authorize(used, nil))
+	// A renewal also deletes the tokens that have expired by this clock. It must therefore finish
+	// before root logs in below, at a server that has the real time.
+	for _, minute := range []int64{4, 8} {
+		before := e.usersAndRoles()
+		minutes.Store(minute)
+		u.ok(e.authorize(used, nil))
+		require.Eventually(t, func() bool { return e.usersAndRoles() != before && !isRenewing(e) },
+			time.Minute, time.Millisecond)
+	}
 	u.ok(e.authorize(stream, nil))
 	_, err = e.authorize(idle, nil)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	u.ok(u.UserDelete(u.loginAs("root"), "ann"))
 	_, err = e.authorize(stream, nil)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+func isRenewing(e serviceBase) bool {
+	for range e.logins.renewingTokens.Range {
+		return true
+	}
+	return false
 }
 
 // staleAuthNode is a node that reports an outdated set of users for a given number of calls.

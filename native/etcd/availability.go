@@ -137,7 +137,9 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		if node.impaired() {
 			impaired += monitorTick
 		} else if s := nc.briefStatus(); s.LeaderID == s.MemberID && !nc.unavailable() {
-			elapsed, impaired = 0, 0 // the others depend on the leader, so none of them is better
+			// The others depend on the leader, so none of them is better.
+			elapsed = 0
+			impaired = 0
 		}
 
 		if !reading && (impaired > 0 || elapsed >= probeInterval) {

@@ -26,7 +26,9 @@ func unmarshalRequest(op kv.Op, message []byte, l *Limits, r *kv.Request) (local
 		*r = deleteFromProto(&in)
 	case kv.OpTxn:
 		var in pb.TxnRequest
-		if ok = in.Unmarshal(message) == nil && l.checkTxn(&in) == nil; ok {
+		ok = l.checkEncodedTxn(message) == nil && in.Unmarshal(message) == nil &&
+			l.checkTxn(&in) == nil
+		if ok {
 			*r = txnFromProto(&in)
 		}
 	}

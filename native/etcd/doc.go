@@ -1,4 +1,4 @@
-// Package etcd is for users who serve the etcd v3 gRPC API from an embedded node, so that etcdctl
+// Package etcd lets you serve the etcd v3 gRPC API from an embedded node, so that etcdctl
 // and etcd's client libraries work unchanged.
 //
 // It needs version 3.6 of etcd's Go modules, and does not compile with 3.7.
@@ -49,7 +49,9 @@
 // These renewals never wait:
 //
 //   - A lease's first renewal on a stream, and so every KeepAliveOnce.
-//   - Those of a lease with a TTL under 10 s, or with less than 5 s or a quarter of its TTL left.
+//   - Those of a lease with a TTL under 5 s.
+//   - Those of a lease with less than 2 s left. From a TTL of 10 s on, that margin is 5 s or a
+//     quarter of the TTL, whichever is more.
 //   - Those of a client that renews leases in quick succession, or 16 or more on one stream.
 //
 // # Watches

@@ -106,6 +106,14 @@ func (c *gatewayCall) RecvMsg(v any) error {
 	unmarshal := gatewayMarshaler.UnmarshalOptions.Unmarshal
 	if !c.clientStreams {
 		defer c.freeBody()
+		if txn, ok := v.(*limitedTxn); ok {
+			txn.refusal = txn.limits.checkJSONTxn(c.wholeBody)
+			if txn.refusal != nil {
+				return nil
+			}
+			v = txn.TxnRequest
+		}
+
 		// The decoder would make two more copies. It is needed only if the body is not one value.
 		if unmarshal(c.wholeBody, toProtobufAPIV2(v)) == nil {
 			return nil

@@ -90,23 +90,27 @@ type kvHandler[In, Out any] func(context.Context, *In) (*Out, responseMemory, er
 
 // withKVMethod is like withUnaryMethod, for a kvHandler. Interceptors see etcd's own message,
 // because the reservation is attached only after they have returned.
-func withKVMethod[In, Out any](name string, transport transportKind,
+func withKVMethod[In, Out any](name string, s *kvServer,
 	serve kvHandler[In, Out]) serviceDescOption {
 	return func(d *grpc.ServiceDesc) {
 		path := "/" + d.ServiceName + "/" + name
 		handle := func(server any, ctx context.Context, decode func(any) error,
 			intercept grpc.UnaryServerInterceptor) (any, error) {
-			c := &kvCall[In, Out]{serve: serve,
-				info: grpc.UnaryServerInfo{Server: server, FullMethod: path}}
-			if err := decode(&c.request); err != nil {
+			c := &kvCall[In, Out]{
+				serve: serve,
+				info:  grpc.UnaryServerInfo{Server: server, FullMethod: path},
+			}
+			var err error
+			c.refusal, err = s.decodeRequest(decode, &c.request)
+			if err != nil {
 				return nil, err
 			}
 			if intercept == nil {
 				answer, err := c.run(ctx, &c.request)
-				return c.finish(answer, err, transport)
+				return c.finish(answer, err, s.transport)
 			}
 			answer, err := intercept(ctx, &c.request, &c.info, c.run)
-			return c.finish(answer, err, transport)
+			return c.finish(answer, err, s.transport)
 		}
 		d.Methods = append(d.Methods, grpc.MethodDesc{MethodName: name, Handler: handle})
 	}
@@ -115,6 +119,7 @@ func withKVMethod[In, Out any](name string, transport transportKind,
 // kvCall is one call of a kvHandler.
 type kvCall[In, Out any] struct {
 	request In
+	refusal error // if not nil, the request was too large to decode
 	info    grpc.UnaryServerInfo
 	serve   kvHandler[In, Out]
 
@@ -125,6 +130,9 @@ type kvCall[In, Out any] struct {
 }
 
 func (c *kvCall[In, Out]) run(ctx context.Context, request any) (any, error) {
+	if c.refusal != nil {
+		return nil, c.refusal
+	}
 	c.mu.Lock()
 	c.memory.Release() // a retry must not wait for the memory of the previous attempt
 	c.mu.Unlock()

@@ -37,6 +37,19 @@ func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, 
 	return callInProcess(ctx, s.serveTxn, r)
 }
 
+// decodeRequest has the transport decode a request. It returns a refusal instead for a transaction
+// with too many operations, which the call reports once it has passed the interceptors.
+func (s *kvServer) decodeRequest(decode func(any) error, request any) (refusal, err error) {
+	txn, isTxn := request.(*pb.TxnRequest)
+	// The codec of a foreign server may accept only etcd's own messages.
+	if !isTxn || s.transport == foreignTransport {
+		return nil, decode(request)
+	}
+	limited := limitedTxn{TxnRequest: txn, limits: &s.limits}
+	err = decode(&limited)
+	return limited.refusal, err
+}
+
 func (s *kvServer) serveRange(ctx context.Context, r *pb.RangeRequest) (
 	*pb.RangeResponse, responseMemory, error) {
 	request := rangeFromProto(r)
@@ -59,14 +72,14 @@ func (s *kvServer) serveDeleteRange(ctx context.Context, r *pb.DeleteRangeReques
 }
 
 // serveTxn executes a transaction. A read-only transaction bypasses the log, and needs no leader if
-// all its operations are serializable reads.
+// it asks for serializable reads.
 func (s *kvServer) serveTxn(ctx context.Context, r *pb.TxnRequest) (
 	*pb.TxnResponse, responseMemory, error) {
 	if err := s.limits.checkTxn(r); err != nil {
 		return nil, responseMemory{}, err
 	}
 	request := txnFromProto(r)
-	local := allSerializableReads(r.Success) && allSerializableReads(r.Failure)
+	local := isSerializable(r)
 	if s.node.storeCopier != nil && request.ReadOnly() {
 		return typed[pb.TxnResponse](s.read(ctx, &request, local))
 	}
@@ -129,6 +142,13 @@ func (b serviceBase) awaitCompaction(ctx context.Context) error {
 		return callErrorToGRPC(err, ctx.Err(), true)
 	}
 	return nil
+}
+
+// isSerializable reports whether a transaction asks to be answered from the local store. One that
+// has only comparisons has not asked for that, although etcd treats it so.
+func isSerializable(r *pb.TxnRequest) bool {
+	hasOps := len(r.Success)+len(r.Failure) > 0
+	return hasOps && allSerializableReads(r.Success) && allSerializableReads(r.Failure)
 }
 
 // allSerializableReads reports whether every operation is a read that accepts stale data.

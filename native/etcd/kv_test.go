@@ -3,10 +3,12 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -14,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/pipeline"
 )
 
 // keysOf joins the keys of an answer, in order.
@@ -139,6 +142,41 @@ func TestReadsBypassTheLogAndAreLinearizableByDefault(t *testing.T) {
 		Commit()
 	require.NoError(t, err)
 	require.Equal(t, before+1, node.commandCount(), "what may write is a command, whatever it does")
+}
+
+func TestTxnWithoutOperationsIsLinearizable(t *testing.T) {
+	node := newMemoryNode()
+	client := serve(t, node)
+	isNew := clientv3.Compare(clientv3.CreateRevision("a"), "=", 0)
+	staleGet := clientv3.OpGet("a", clientv3.WithSerializable())
+	for name, c := range map[string]struct {
+		txn       clientv3.Txn
+		confirmed int
+	}{
+		"empty":             {client.Txn(t.Context()), 1},
+		"comparison":        {client.Txn(t.Context()).If(isNew), 1},
+		"nested comparison": {client.Txn(t.Context()).Then(clientv3.OpTxn(nil, nil, nil)), 1},
+		"serializable then": {client.Txn(t.Context()).If(isNew).Then(staleGet), 0},
+		"serializable else": {client.Txn(t.Context()).If(isNew).Else(staleGet), 0},
+	} {
+		before := node.linearizableReadCount()
+		_, err := c.txn.Commit()
+		require.NoError(t, err, name)
+		require.Equal(t, c.confirmed, node.linearizableReadCount()-before, name)
+	}
+	require.Zero(t, node.commandCount(), "none takes a slot")
+}
+
+func TestTxnWithoutOperationsIsLinearizableInTheGatewayAndThePipeline(t *testing.T) {
+	node := newMemoryNode()
+	frontend, pipelined, _ := servePipeline(t, node)
+	request := &pb.TxnRequest{Compare: []*pb.Compare{{Key: []byte("a")}}}
+	require.NoError(t, callPipeline(t, pipelined, pipeline.Txn, request).Err())
+	require.Equal(t, 1, node.linearizableReadCount())
+
+	answer := postTxn(frontend, `{"compare": [{"key": "YQ=="}]}`)
+	require.Equal(t, http.StatusOK, answer.Code)
+	require.Equal(t, 2, node.linearizableReadCount())
 }
 
 func TestLinearizableReadFailsOnALeaderlessOrLaggingNode(t *testing.T) {

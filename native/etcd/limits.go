@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
@@ -62,11 +63,27 @@ func (b serviceBase) requestBudgetBytes() int {
 	return max(int(min(memory/6, math.MaxInt/2)), 2*b.limits.maxMessageBytes()+maxJSONRequestBytes)
 }
 
-// checkTxn checks the number of operations in a transaction. It runs before the conversion, which
-// would use a lot of memory for an oversized transaction.
-func (l *Limits) checkTxn(r *pb.TxnRequest) error {
-	total := 0
-	if !txnFitsOpLimit(r, l.maxTxnOps(), &total) || total > kv.MaxLargeOps {
+// checkTxn checks the number of operations in a decoded transaction. It runs before the conversion,
+// which would use a lot of memory for an oversized transaction.
+func (l *Limits) checkTxn(r *pb.TxnRequest) error { return l.checkTxnSize(sizeOfTxn(r)) }
+
+// checkEncodedTxn is like checkTxn, for a message in the protobuf format.
+func (l *Limits) checkEncodedTxn(message []byte) error {
+	return l.checkTxnSize(sizeOfEncodedTxn(message, l.maxTxnOps()))
+}
+
+// checkJSONTxn is like checkTxn, for a request of the gateway.
+func (l *Limits) checkJSONTxn(text []byte) error {
+	// Every operation is an object, so most requests need not be parsed twice.
+	if bytes.Count(text, []byte("{")) <= l.maxTxnOps() {
+		return nil
+	}
+	return l.checkTxnSize(sizeOfJSONTxn(text, l.maxTxnOps()))
+}
+
+func (l *Limits) checkTxnSize(size txnSize) error {
+	total := size.total()
+	if size.cost() > l.maxTxnOps() || total > kv.MaxLargeOps {
 		return rpctypes.ErrGRPCTooManyOps
 	}
 	if most := max(maxNestedOps, 3*l.maxTxnOps()); total > most {
@@ -75,20 +92,6 @@ func (l *Limits) checkTxn(r *pb.TxnRequest) error {
 			total, most, (total+2)/3)
 	}
 	return nil
-}
-
-func txnFitsOpLimit(r *pb.TxnRequest, remaining int, total *int) bool {
-	ops := max(len(r.Compare), len(r.Success), len(r.Failure))
-	*total += len(r.Compare) + len(r.Success) + len(r.Failure)
-	for _, branch := range [...][]*pb.RequestOp{r.Success, r.Failure} {
-		for _, op := range branch {
-			inner := op.GetRequestTxn()
-			if inner != nil && !txnFitsOpLimit(inner, remaining-ops, total) {
-				return false
-			}
-		}
-	}
-	return ops <= remaining
 }
 
 // validateRequest returns a gRPC error for a request that the store would refuse as invalid. If the

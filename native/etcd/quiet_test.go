@@ -173,6 +173,30 @@ func TestPeriodicRenewalsShareFourCommandsASecond(t *testing.T) {
 	}
 }
 
+func TestShortLeasesShareCommandsWhileTwoSecondsRemain(t *testing.T) {
+	for ttl := int64(5); ttl < 10; ttl++ {
+		withRenewers(t, func(t *testing.T, l *countingLessor, open func() *renewer) {
+			const sessions, rounds = 100, 4
+			period := time.Duration(ttl)*time.Second - shortLeaseMargin - 10*time.Millisecond
+			var all sync.WaitGroup
+			for i := range int64(sessions) {
+				r, tick := open(), time.Tick(period)
+				all.Go(func() {
+					r.renew(100*i + ttl)
+					for range rounds {
+						<-tick
+						assert.LessOrEqual(t, r.renew(100*i+ttl), maxRenewalWait+renewalTime)
+					}
+				})
+				time.Sleep(period / sessions)
+			}
+			l.commands.Store(0)
+			all.Wait()
+			require.LessOrEqual(t, l.commands.Load(), int64(rounds*period/maxRenewalWait)+2, ttl)
+		})
+	}
+}
+
 func TestUrgentRenewalsDoNotWait(t *testing.T) {
 	for name, c := range map[string]struct {
 		first int64
@@ -180,7 +204,8 @@ func TestUrgentRenewalsDoNotWait(t *testing.T) {
 		then  []int64
 	}{
 		"another lease":                     {60, time.Second, []int64{160}},
-		"a short TTL":                       {9, time.Second, []int64{9}},
+		"a short TTL":                       {4, time.Second, []int64{4}},
+		"little of a short TTL left":        {5, 3 * time.Second, []int64{5}},
 		"an expired lease":                  {100, time.Second, []int64{100}},
 		"few seconds left":                  {10, 6 * time.Second, []int64{10}},
 		"a small part of the TTL left":      {60, 50 * time.Second, []int64{60}},

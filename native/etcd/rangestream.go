@@ -101,7 +101,8 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 			if err != nil {
 				return err
 			}
-			needed, sorted = needed+cost.pairs*pairMemoryBytes, cost.examined
+			needed += cost.pairs * pairMemoryBytes
+			sorted = cost.examined
 		}
 
 		if err := s.responses.reserve(ctx, memory, needed); err != nil {

@@ -49,7 +49,7 @@ func (b serviceBase) needsCluster(ctx context.Context, method string, request an
 	case *pb.RangeRequest:
 		local = r.Serializable
 	case *pb.TxnRequest:
-		local = allSerializableReads(r.Success) && allSerializableReads(r.Failure)
+		local = isSerializable(r)
 	case *pb.MemberListRequest:
 		local = !r.Linearizable
 	case *pb.AuthenticateRequest:

@@ -403,6 +403,20 @@ func TestUnavailableNodeStillServesItsOwnState(t *testing.T) {
 	})
 }
 
+func TestTxnWithoutOperationsLeavesAnUnavailableNode(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client := c.client(3, "")
+		c.fail(troubleNoLeader)
+		isNew := clientv3.Compare(clientv3.CreateRevision("a"), "=", 0)
+		const rounds = 6 // the client takes its endpoints in turn
+		for range rounds {
+			_, err := client.Txn(c.within(100 * time.Millisecond)).If(isNew).Commit()
+			require.NoError(t, err)
+		}
+		require.Greater(t, int(c.attempts.Load()), rounds, "the unavailable node refuses its turn")
+	})
+}
+
 func TestRecoveryEndsTheDelayOfNewConnections(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		client := c.client(1, "")

@@ -8,10 +8,13 @@ import (
 )
 
 const (
-	// A renewal waits for others only if its lease has a TTL of at least minTTLToWait, and if both
-	// minTimeLeftToWait and a quarter of the TTL remain.
-	minTTLToWait      = 10 * time.Second
-	minTimeLeftToWait = 5 * time.Second
+	// A renewal waits for others only if its lease has a TTL of at least minTTLToWait, and if
+	// shortLeaseMargin remains. From minLongTTL on, longLeaseMargin and a quarter of the TTL must
+	// remain instead. Both margins grow with the election timeout.
+	minTTLToWait     = 5 * time.Second
+	shortLeaseMargin = 2 * time.Second
+	minLongTTL       = 10 * time.Second
+	longLeaseMargin  = 5 * time.Second
 	// minPeriodicGap is the shortest silence after a response that suggests a client with a timer.
 	minPeriodicGap = 500 * time.Millisecond
 	// manyLeases is the number of leases from which none of a stream's renewals wait. It also
@@ -22,7 +25,8 @@ const (
 // A renewalPace observes one stream, and decides which of its renewals may wait for those of other
 // streams. Waiting must neither endanger a lease nor slow down a client's loop.
 type renewalPace struct {
-	minTimeLeft time.Duration       // minTimeLeftToWait, adapted to the election timeout
+	shortMargin time.Duration       // shortLeaseMargin, adapted to the election timeout
+	longMargin  time.Duration       // likewise for longLeaseMargin
 	safeUntil   map[int64]time.Time // for each lease, the time until which a renewal may wait
 	answeredAt  time.Time
 	pipelined   bool // the next request arrived before the last response was sent
@@ -59,7 +63,16 @@ func (p *renewalPace) noteResponses(askedAt, now time.Time, leases []kv.Lease, p
 		delete(p.safeUntil, l.ID)
 		ttl := time.Duration(l.TTL) * time.Second
 		if ttl >= minTTLToWait && len(p.safeUntil) < manyLeases {
-			p.safeUntil[l.ID] = askedAt.Add(ttl - max(ttl/4, p.minTimeLeft))
+			p.safeUntil[l.ID] = askedAt.Add(ttl - p.margin(ttl))
 		}
 	}
+}
+
+// margin returns how much of a lease must remain for its renewal to wait.
+func (p *renewalPace) margin(ttl time.Duration) time.Duration {
+	// Clients renew after a third of the TTL, when a short lease may already lack the long margin.
+	if ttl < minLongTTL {
+		return p.shortMargin
+	}
+	return max(ttl/4, p.longMargin)
 }

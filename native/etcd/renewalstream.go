@@ -30,9 +30,16 @@ type renewalStream struct {
 // still receives all responses.
 func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
-	r := &renewalStream{server: s, stream: stream, queue: make(chan int64, maxQueuedKeepAlives),
-		pace: renewalPace{minTimeLeft: s.node.scaleByElectionTimeout(minTimeLeftToWait),
-			safeUntil: make(map[int64]time.Time)}}
+	r := &renewalStream{
+		server: s,
+		stream: stream,
+		queue:  make(chan int64, maxQueuedKeepAlives),
+		pace: renewalPace{
+			shortMargin: s.node.scaleByElectionTimeout(shortLeaseMargin),
+			longMargin:  s.node.scaleByElectionTimeout(longLeaseMargin),
+			safeUntil:   make(map[int64]time.Time),
+		},
+	}
 	go func() {
 		r.receiveErr = r.receive(ctx)
 		close(r.queue)

@@ -89,7 +89,8 @@ func (l *responseLimits) takeTurn(ctx context.Context, user string, keys int64) 
 	}
 	class := 0
 	for keys > 16*maxShortReadKeys && class < len(l.longReads)-1 {
-		keys, class = keys/16, class+1
+		keys = keys / 16
+		class++
 	}
 	return l.longReads[class].enter(ctx, user)
 }
@@ -199,9 +200,11 @@ func (s *responseSize) addResponse(r *kv.Response) {
 }
 
 func (s *responseSize) addPair(key, value []byte) {
-	s.pairs, s.copied = s.pairs+1, s.copied+int64(len(key))
+	s.pairs++
+	s.copied = s.copied + int64(len(key))
 	if !s.hasForeignValues && len(value) >= minZeroCopyValueBytes {
-		s.shared, s.parts = s.shared+int64(len(value)), s.parts+1
+		s.shared = s.shared + int64(len(value))
+		s.parts++
 	} else {
 		s.copied += int64(len(value))
 	}

@@ -13,10 +13,10 @@ import (
 
 func (s *kvServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.KV", s,
-		withKVMethod("Range", s.transport, s.serveRange),
-		withKVMethod("Put", s.transport, s.servePut),
-		withKVMethod("DeleteRange", s.transport, s.serveDeleteRange),
-		withKVMethod("Txn", s.transport, s.serveTxn),
+		withKVMethod("Range", s, s.serveRange),
+		withKVMethod("Put", s, s.servePut),
+		withKVMethod("DeleteRange", s, s.serveDeleteRange),
+		withKVMethod("Txn", s, s.serveTxn),
 		withUnaryMethod("Compact", s.Compact),
 		withServerStreamMethod[rangeStreamChunk]("RangeStream", s.RangeStream),
 	)

@@ -251,7 +251,9 @@ func (h *watchHub) dispatch(events []kv.Event) {
 		for i := len(g.watchers) - 1; i >= 0; i-- {
 			h.enqueue(g.watchers[i], g.events, g.eventBytes)
 		}
-		g.events, g.eventBytes = nil, 0 // not reused, because the queued messages refer to it
+		// The slice is not reused, because the queued messages refer to it.
+		g.events = nil
+		g.eventBytes = 0
 	}
 
 	clear(touched)

@@ -36,7 +36,8 @@ func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 		}
 
 		x := &all[*at-1]
-		x.receivers, x.count = x.receivers.with(int(m.To)), x.count+1
+		x.receivers = x.receivers.with(int(m.To))
+		x.count++
 		if (a.hidesNewBallots && a.messageWouldDeposeLeader(x.kind, m)) ||
 			(a.ballotHiddenFrom.has(int(m.To)) && m.N >= a.hiddenBallot) ||
 			slices.Contains(a.heldMessageKinds, x.kind) {

@@ -153,7 +153,8 @@ func (s *adversaryStrategy) pickTactics(tactics []adversaryTactic) (r tacticPool
 			continue
 		}
 		for range pick(&s.prng, t.weightChoices...) {
-			r, s.clusterTraits = append(r, t.apply), s.clusterTraits|t.clusterTraits
+			r = append(r, t.apply)
+			s.clusterTraits |= t.clusterTraits
 		}
 	}
 	return r

@@ -82,7 +82,8 @@ func (r *Runner) runEveryEnding(p *Plan, whole bool, moves func(*adversary)) (*P
 		p.ending = endings[i]
 		earlier := o
 		o = r.Run(p, whole)
-		o.Events, o.Virtual = o.Events+earlier.Events, o.Virtual+earlier.Virtual
+		o.Events += earlier.Events
+		o.Virtual += earlier.Virtual
 		o.Fingerprint = mixIntoHash(o.Fingerprint, earlier.Fingerprint)
 	}
 	return p, o
@@ -192,7 +193,8 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 			return true
 		case a.outlook(a.upServers()) < needed || a.needsNewerRules():
 			// The outlook can still improve, for example when a server has fetched lost entries.
-			waited, hopeless = 0, hopeless+wait
+			waited = 0
+			hopeless += wait
 			if hopeless > quietTimeouts*adversaryElectionTimeout {
 				return false
 			}

@@ -145,8 +145,8 @@ groups:
         annotations:
           summary: "A node's data differs from that of the other nodes"
           description: >-
-            Run "synod status" to see which node to replace. If no majority of the nodes has the
-            same data, writes are refused.
+            Run "synod status" to see which node to replace, and keep its old directory. If no
+            majority of the nodes has the same data, writes are refused.
       - alert: SynodCertificateEnds
         expr: synod_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

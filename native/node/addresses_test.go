@@ -11,8 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // withClientURLs configures each node with client URLs.
@@ -21,7 +22,7 @@ func withClientURLs(c *Config) { c.ClientURLs = []string{clientURL(c.Node)} }
 func clientURL(id paxos.NodeID) string { return fmt.Sprintf("http://node%d:2379", id) }
 
 func (c *cluster) addressesFile(id paxos.NodeID) string {
-	return filepath.Join(c.dir(id), storage.AddressesFile)
+	return filepath.Join(c.dir(id), datafile.Addresses)
 }
 
 // awaitSavedURLs waits until a node has saved the client URLs of exactly these members.
@@ -107,8 +108,8 @@ func TestNodeReportsMissingPeerAddressesAndIsFoundByPeers(t *testing.T) {
 	}
 	require.NoError(t, os.Remove(c.addressesFile(1))) // as if an older version had run
 	c.startAlone(1, nil)
-	require.Contains(t, c.logs[1].String(), "no address is known")
-	require.Contains(t, c.logs[1].String(), `nodes="2 3"`)
+	c.awaitLog(1, "no address is known")
+	c.awaitLog(1, `nodes="2 3"`)
 	c.eventually("it to go on saying so", func() bool {
 		return strings.Contains(c.healthMessages(1), "no address is known for node 2")
 	})
@@ -131,7 +132,7 @@ func TestDamagedAddressFileIsReportedAndRewritten(t *testing.T) {
 		kept, _ := KeptPeers(c.dir(1))
 		require.Empty(t, kept)
 		c.start(1)
-		require.Contains(t, c.logs[1].String(), "address file is unreadable")
+		c.awaitLog(1, "address file is unreadable")
 		c.leader()
 		require.Eventually(t, func() bool {
 			kept, _ := KeptPeers(c.dir(1))
@@ -158,7 +159,7 @@ func TestConfiguredAddressesOverrideStoredOnes(t *testing.T) {
 	c.awaitSavedURLs(1, 1, 2, 3)
 	c.stop(2)
 	c.stop(1)
-	moved := freeAddress(t)
+	moved := testenv.FreeAddress(t)
 	c.startAlone(1, map[paxos.NodeID]string{2: moved})
 	c.eventually("the members to be listed", func() bool {
 		return len(c.nodes[1].Status().Members) == 3

@@ -12,7 +12,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // The whole-node simulation tests the rules for replacing a disk. These tests cover the parts that
@@ -46,11 +46,11 @@ func (c *cluster) takeOutDisk() string {
 
 // startSecondMachine opens a directory as another node 3, which only dials the given nodes.
 func (c *cluster) startSecondMachine(dir string, dials ...paxos.NodeID) (stop func()) {
-	require.NoError(c.t, os.RemoveAll(filepath.Join(dir, storage.AddressesFile)))
+	require.NoError(c.t, os.RemoveAll(filepath.Join(dir, datafile.Addresses)))
 	logs := maps.Clone(c.logs)
 	cfg := c.config(3)
 	c.logs, cfg.Dir, cfg.Join = logs, dir, true
-	cfg.Peers = map[paxos.NodeID]string{3: freeAddress(c.t)}
+	cfg.Peers = map[paxos.NodeID]string{3: testenv.FreeAddress(c.t)}
 	for _, id := range dials {
 		cfg.Peers[id] = c.peers[id]
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/status"
@@ -17,7 +18,7 @@ import (
 // join starts a node that is not an initial member. Its peers are the initial members and itself.
 func (c *cluster) join(id paxos.NodeID) {
 	if c.peers[id] == "" {
-		c.peers[id] = freeAddress(c.t)
+		c.peers[id] = testenv.FreeAddress(c.t)
 	}
 	was := c.adjustConfig
 	c.adjustConfig = func(cfg *Config) {
@@ -220,7 +221,7 @@ func TestNodesThatWereAddedFindEachOther(t *testing.T) {
 	c.leader()
 	allPeers := map[paxos.NodeID]string{1: c.peers[1]}
 	for id := paxos.NodeID(2); id <= 3; id++ {
-		c.peers = map[paxos.NodeID]string{1: allPeers[1], id: freeAddress(t)}
+		c.peers = map[paxos.NodeID]string{1: allPeers[1], id: testenv.FreeAddress(t)}
 		c.join(id)
 		allPeers[id] = c.peers[id]
 		c.changeMembers(1, Change{Op: Add, Node: id})
@@ -243,7 +244,7 @@ func TestSecondNodeWithTheSameIDIsRefused(t *testing.T) {
 	c.changeMembers(1, Change{Op: Add, Node: 4})
 	other := c.config(4)
 	other.Dir, other.Join = c.dir(5), true
-	other.Peers[4] = freeAddress(t)
+	other.Peers[4] = testenv.FreeAddress(t)
 	n, err := Open(other)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close()) }()

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -68,7 +69,7 @@ func newCluster(t testing.TB, size int, change func(*Config)) *cluster {
 		peers: map[paxos.NodeID]string{}, nodes: map[paxos.NodeID]*Node{},
 		servers: map[paxos.NodeID]*http.Server{}, logs: map[paxos.NodeID]*safeBuffer{}}
 	for id := 1; id <= size; id++ {
-		c.peers[paxos.NodeID(id)] = freeAddress(t)
+		c.peers[paxos.NodeID(id)] = testenv.FreeAddress(t)
 	}
 	t.Cleanup(func() {
 		for id := range c.nodes {
@@ -76,20 +77,6 @@ func newCluster(t testing.TB, size int, change func(*Config)) *cluster {
 		}
 	})
 	return c
-}
-
-// freeAddress finds a port on a separate loopback address, if the system has more than one. Another
-// process could take a port on 127.0.0.1 before the node listens on it, or while the node is
-// stopped.
-func freeAddress(t testing.TB) string {
-	own := net.IPv4(127, byte(1+rand.IntN(254)), byte(rand.IntN(256)), byte(1+rand.IntN(254)))
-	l, err := net.Listen("tcp", net.JoinHostPort(own.String(), "0"))
-	if err != nil {
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (c *cluster) dir(id paxos.NodeID) string {

@@ -84,8 +84,9 @@ type Config struct {
 	SegmentBytes int64
 	// SnapshotBytes is the minimum growth of the log between two snapshots. The default is
 	// DefaultSnapshotBytes. The log must also grow by half the size of the last snapshot and of the
-	// store, so that a large store is not rewritten constantly. The log is kept from the second
-	// newest snapshot on.
+	// store, so that a large store is not rewritten constantly. A snapshot is also due once
+	// commands have scanned as many keys as that growth has bytes, because a restart repeats their
+	// work. The log is kept from the second newest snapshot on.
 	SnapshotBytes int64
 
 	// QuotaBytes is the size of the store at which this node refuses puts and raises an alarm that

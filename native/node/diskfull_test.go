@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -179,6 +181,7 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	for range 100 { // more data than the full node can buffer in memory
 		c.execute(other, absent)
 	}
+	c.awaitLog(full, health.DiskFull.New().What)
 	require.Equal(t, 1, strings.Count(c.logs[full].String(), health.DiskFull.New().What))
 	c.stop(full)
 	c.start(full)
@@ -239,4 +242,26 @@ func TestWritesAreRefusedOnlyWhileAQuorumLacksSpace(t *testing.T) {
 	disks[1].Resize(large)
 	answersWith(kv.OK)
 	require.Zero(t, c.nodes[3].Stats().Alarms)
+}
+
+// A file system without inodes, or a quota, refuses new files although it reports free space.
+func TestDiskThatRefusesFilesIsNotBlamedOnFreeSpace(t *testing.T) {
+	t.Parallel()
+	d := memfs.New(256 << 20)
+	c := newCluster(t, 1, func(c *Config) {
+		frequentSnapshots(c)
+		withMemoryDisk(c, d)
+	})
+	c.start(1)
+	do(t, c.nodes[1], put("a", "1"))
+	d.FailCallsWith(syscall.ENOSPC, func(c memfs.Call) bool { return c.Method == "Create" })
+	c.eventually("the advice", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		_, _ = c.nodes[1].Do(ctx, put("a", strings.Repeat("x", 3000))) // until the segment is full
+		return strings.Contains(c.healthMessages(1), "inodes")
+	})
+	c.awaitLog(1, "inodes")
+	require.NotContains(t, c.logs[1].String(), "free 1 MiB")
+	d.FailCalls(nil)
 }

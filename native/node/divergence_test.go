@@ -1,6 +1,8 @@
 package node
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -81,4 +83,54 @@ func TestDivergenceWithoutAMajorityStopsAllWrites(t *testing.T) {
 	var r kv.Response
 	require.NoError(t, kv.DecodeResponse(b, &r))
 	require.Equal(t, kv.Corrupt, r.Code)
+}
+
+func TestNodesThatAllDivergeAtOnceRaiseTheAlarmAndStillAnswer(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.expectDivergence = true
+	c.startAll()
+	leader := c.leader()
+	for id, n := range c.nodes {
+		n.machine.mu.Lock()
+		n.machine.store.Apply(put("a", fmt.Sprint("changed at node ", id)), nil)
+		n.machine.mu.Unlock()
+	}
+	_, _ = c.nodes[leader].Do(t.Context(), put("b", "1")) // a brief verdict may refuse it
+	for _, n := range c.nodes {
+		c.eventually("the alarm, and an answer", func() bool {
+			_, err := n.ReadLocal(get("a"))
+			return err == nil && n.Status().Store.Alarms.Corrupt != 0
+		})
+	}
+}
+
+// Node 1 goes back to an old copy, and continues with node 3, which was down. Node 2 then refuses
+// node 1, so it can compare its state with only one of the two that outvote it.
+func TestOutvotedNodeStopsServingAlthoughItRefusesAVoter(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.expectDivergence = true
+	c.startAll()
+	do(t, c.nodes[c.leader()], put("a", "1"))
+	c.awaitSameState()
+	c.stop(3)
+	c.stop(1)
+	old := c.copyDirs(1)
+	c.start(1)
+	c.writeDurably(2)
+	c.stop(2)
+	c.stop(1)
+
+	c.restoreDirs(old)
+	c.start(1, 3)
+	c.fill(3, 100, 20)
+	c.changeMembers(3, Change{Op: Lead, Node: 3})
+	c.start(2)
+	c.awaitHealthMessage(2, 1, lostRecordsMessage)
+	c.eventually("node 2 to stop serving", func() bool {
+		_, err := c.nodes[2].ReadLocal(get("a"))
+		return errors.Is(err, ErrAstray)
+	})
+	do(t, c.nodes[3], put("b", "1"))
 }

@@ -1,4 +1,4 @@
-// Package node is for users who embed a node of Synod's key-value store in their program. The node
+// Package node lets you embed a node of Synod's key-value store in your program. The node
 // holds the store of package kv, replicated by the same engine as the state machines of package
 // rsm.
 //

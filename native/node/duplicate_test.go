@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
@@ -35,7 +36,7 @@ func TestNodeClonedFromARunningMemberStaysInactive(t *testing.T) {
 
 	cfg := c.config(2)
 	cfg.Dir, cfg.Peers = copied, maps.Clone(c.peers)
-	cfg.Peers[2] = freeAddress(t)
+	cfg.Peers[2] = testenv.FreeAddress(t)
 	twin, err := Open(cfg)
 	require.NoError(t, err)
 	defer twin.Close()
@@ -43,7 +44,9 @@ func TestNodeClonedFromARunningMemberStaysInactive(t *testing.T) {
 		return strings.HasPrefix(strings.Join(twin.Status().Troubles, " "), "inactive: ")
 	})
 	c.eventually("it to be alone", func() bool { return twin.Status().Leader == paxos.NoNode })
-	require.Contains(t, c.logs[1].String()+c.logs[3].String(), "another process with the disk of")
+	c.eventually("a peer to log the refusal", func() bool {
+		return strings.Contains(c.logs[1].String()+c.logs[3].String(), "another process with the disk of")
+	})
 
 	c.stop(3) // the quorum now needs the vote of the first process
 	do(t, c.nodes[1], put("a", "2"))

@@ -22,7 +22,8 @@ func (b *eventBuffer) fillFromStore(store *kv.Store, after int64) (fit bool) {
 	if store.Stats().Revision-after > maxBufferedEvents {
 		return false
 	}
-	fit, bytes := true, 0
+	fit = true
+	bytes := 0
 	store.Changes(after, func(deleted bool, pair, prev kv.KeyValue) bool {
 		e := kv.Event{Delete: deleted, KV: b.addKeyValue(pair)}
 		if prev.Key != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -132,7 +133,7 @@ func TestNodesWithConflictingBootstrapsNeverVoteTogether(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	// Nodes 1 and 2 each see a different disk for node 3, at a different address.
 	for id := paxos.NodeID(1); id <= 2; id++ {
-		c.peers[3] = freeAddress(t)
+		c.peers[3] = testenv.FreeAddress(t)
 		defer c.impersonate(3, byte(6+id), id)()
 		c.start(id)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 	recentSamples = 60
 )
 
-// A revisionAge says that a revision has existed for at least some time. storage.HistoryFile holds
+// A revisionAge says that a revision has existed for at least some time. datafile.History holds
 // a list of them. An age counts only the time for which this node has run, so it is a lower bound
 // even if the file is out of date or the wall clock has jumped.
 type revisionAge struct {
@@ -123,7 +123,7 @@ func (s *compactionSchedule) measuresAges() bool { return s.keepPeriod > 0 || s.
 // loadHistoryAge reads the file. It must be called before the node runs.
 func (n *Node) loadHistoryAge() {
 	if s := &n.machine.compactor.schedule; s.measuresAges() {
-		ages := loadSideFile[[]revisionAge](n, storage.HistoryFile)
+		ages := loadSideFile[[]revisionAge](n, datafile.History)
 		s.resume(n.cfg.Now(), ages, n.Stats().Revision)
 	}
 }
@@ -141,6 +141,6 @@ func (n *Node) saveHistoryAge(now paxos.Time, stopping bool) {
 		interval := min(cmp.Or(s.sampleInterval(), paxos.Never),
 			cmp.Or(s.keepAtLeast/revisionSamplesPerInterval, paxos.Never))
 		s.nextSaveAt = now + min(max(interval, minAgeSaveInterval), maxAgeSaveInterval)
-		n.saveSideFile(storage.HistoryFile, s.ages(now))
+		n.saveSideFile(datafile.History, s.ages(now))
 	}
 }

@@ -8,8 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 func atLevelZero(c *Config) { c.InitialLevel = -1 }
@@ -105,7 +106,7 @@ func TestUpgradeOfFoundersThatNeverCaughtUpKeepsTheLevel(t *testing.T) {
 	released, err := os.ReadFile("testdata/INCOMPLETE-1")
 	require.NoError(t, err)
 	for id := range c.peers {
-		marker := filepath.Join(c.dir(id), storage.IncompleteFile)
+		marker := filepath.Join(c.dir(id), datafile.Incomplete)
 		require.NoError(t, os.WriteFile(marker, released, 0o600))
 	}
 	c.startAll()
@@ -127,7 +128,7 @@ func TestNoDiskRaisesTheLevelOfAnExistingCluster(t *testing.T) {
 
 	c.stop(3)
 	require.NoError(t, os.RemoveAll(c.dir(3)))
-	c.peers[4] = freeAddress(t)
+	c.peers[4] = testenv.FreeAddress(t)
 	c.start(3, 4)
 	c.requireLevelStaysZero(t)
 }
@@ -141,7 +142,7 @@ func TestRestoredMarkerRaisesTheLevelOnlyOfAnUnusedDirectory(t *testing.T) {
 			c.start(1)
 			c.awaitLevel(want)
 			c.requireLevel(t, want)
-			marker := filepath.Join(c.dir(1), storage.RestoredFile)
+			marker := filepath.Join(c.dir(1), datafile.Restored)
 			c.eventually("the marker to be removed", func() bool {
 				_, err := os.Stat(marker)
 				return os.IsNotExist(err)

@@ -9,8 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
@@ -30,7 +32,7 @@ func requireRefused(t *testing.T, cfg Config, keys int64) {
 	require.Equal(t, keys, s.Store.Stats().Keys)
 
 	// no peer can supply the snapshot
-	cfg.Peers = map[paxos.NodeID]string{1: cfg.Peers[1], 9: freeAddress(t)}
+	cfg.Peers = map[paxos.NodeID]string{1: cfg.Peers[1], 9: testenv.FreeAddress(t)}
 	requireSalvaging(t, cfg)
 }
 
@@ -154,7 +156,7 @@ func TestSnapshotInstallsAreInferredInOldLogsThatDoNotRecordThem(t *testing.T) {
 				b, err := json.Marshal(map[string]any{"version": 1, "writers": all,
 					"sum": storage.Checksum(all)})
 				require.NoError(t, err)
-				name := filepath.Join(cfg.Dir, storage.WritersFile)
+				name := filepath.Join(cfg.Dir, datafile.Writers)
 				require.NoError(t, os.WriteFile(name, b, 0o600))
 			}
 			if tc.damaged != 0 {

@@ -57,7 +57,8 @@ const (
 func (c *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxos.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	first, before := paxos.Never, c.lastRenewalSeq
+	first = paxos.Never
+	before := c.lastRenewalSeq
 	for l := range store.LeasesRenewedAfter(c.lastRenewalSeq) {
 		first = min(first, now+leaseDuration(&l))
 		c.lastRenewalSeq = l.Renewal

@@ -69,9 +69,12 @@ func (c *leaseClock) receivePeerRenewalAges(now paxos.Time, note []byte) {
 		if n <= 0 || m <= 0 || age > maxAge || last+step < last || len(marks) > 2*maxRenewalTimes {
 			return
 		}
-		last, note = last+step, note[n+m:]
-		marks = append(marks, leaseRenewalTimestamp{last,
-			now + encodedRenewalAgeOffset - paxos.Time(age)*millisecond})
+		last += step
+		note = note[n+m:]
+		marks = append(marks, leaseRenewalTimestamp{
+			last,
+			now + encodedRenewalAgeOffset - paxos.Time(age)*millisecond,
+		})
 	}
 	c.renewalTimesFromPeer.Store(&marks)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
@@ -50,7 +51,7 @@ func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 			c.nodes[3].featureLevel() == next
 	})
 
-	c.peers[4] = freeAddress(t)
+	c.peers[4] = testenv.FreeAddress(t)
 	c.start(4)
 	why := fmt.Sprintf("too old: it supports feature level %d, but the cluster uses level %d",
 		kv.Level, next)

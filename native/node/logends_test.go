@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // lostRecordsMessage is part of the health message for a disk that was rolled back.
@@ -147,11 +147,11 @@ func TestDamagedIncarnationHistoryCausesNoFalseRollbackReport(t *testing.T) {
 		`{"version":1,"writers":[{"process":1,"after":9},{"process":2,"after":3}]}`} {
 		c.writeDurably(1)
 		c.stop(2)
-		name := filepath.Join(c.dir(2), storage.WritersFile)
+		name := filepath.Join(c.dir(2), datafile.Writers)
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 		c.start(2)
 		c.leader()
-		require.Contains(t, c.logs[2].String(), "will be rewritten")
+		c.awaitLog(2, "will be rewritten")
 	}
 	c.awaitSameState()
 }

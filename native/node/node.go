@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/audit"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
@@ -84,8 +84,8 @@ func Open(c Config) (*Node, error) {
 	}.Handle()
 
 	n.engine.AddConditions(n.addStoreConditions)
-	n.quota.countsOverhead.Store(n.engine.HasSideFile(storage.QuotaFile))
-	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, storage.AlarmFile)
+	n.quota.countsOverhead.Store(n.engine.HasSideFile(datafile.Quota))
+	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, datafile.Alarm)
 	n.loadHistoryAge()
 
 	n.engine.Run()

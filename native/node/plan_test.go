@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 )
 
@@ -34,7 +35,7 @@ func TestPendingMemberAddSurvivesRestartsAndIsUsedOnlyOnce(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()
-	first, address := c.leader(), freeAddress(t)
+	first, address := c.leader(), testenv.FreeAddress(t)
 	require.EqualValues(t, 3, c.planMember(address, false).Node)
 	c.defragment(1) // make node 1 restart from a snapshot
 	c.stop(1)
@@ -62,7 +63,7 @@ func TestJoiningNodeIsAutoPromotedOnlyIfAnnouncedAsAVoter(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[c.leader()]
-	c.peers[2] = freeAddress(t)
+	c.peers[2] = testenv.FreeAddress(t)
 	c.planMember(c.peers[2], true)
 	c.planMember("elsewhere.test:1", false)
 	c.join(2)
@@ -79,7 +80,7 @@ func TestJoiningNodeIsAutoPromotedOnlyIfAnnouncedAsAVoter(t *testing.T) {
 	c.changeMembers(1, Change{Op: Add, Node: 2})
 	c.awaitPlans(0)
 
-	c.peers[2] = freeAddress(t)
+	c.peers[2] = testenv.FreeAddress(t)
 	require.NoError(t, n.PlanAddress(t.Context(), 2, []string{c.peers[2]}))
 	require.Equal(t, NewAddress, n.Plans()[0].Kind)
 	c.stop(2)

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // The memory that the store uses per version and per key, in addition to the keys and values.
@@ -13,7 +13,7 @@ const (
 	keyOverheadBytes     = 70
 )
 
-// quotaAccountingFileText is the content of storage.QuotaFile. Earlier releases counted only keys
+// quotaAccountingFileText is the content of datafile.Quota. Earlier releases counted only keys
 // and values. A store that they filled is counted in the old way until it also fits with the
 // overhead, because otherwise the upgrade alone could stop all writes.
 const quotaAccountingFileText = "synod quota 1\n" +
@@ -69,7 +69,7 @@ func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 		// Count the overhead from now on, but only if the node has caught up. A new node's store
 		// may fit only because most of its data has not arrived yet.
 		if n.engine.CaughtUp() && !q.countsOverhead.Swap(true) {
-			n.engine.SaveSideFile(storage.QuotaFile, []byte(quotaAccountingFileText))
+			n.engine.SaveSideFile(datafile.Quota, []byte(quotaAccountingFileText))
 		}
 		return q.hasRoomFor(s, added)
 	}

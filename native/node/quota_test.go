@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 func TestMemoryLimitLowersTheQuota(t *testing.T) {
@@ -51,7 +51,7 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 
 	// Remove the file that lists the processes that wrote the log, so that the directory seems to
 	// come from an earlier release.
-	require.NoError(t, os.Remove(filepath.Join(c.dir(1), storage.WritersFile)))
+	require.NoError(t, os.Remove(filepath.Join(c.dir(1), datafile.Writers)))
 	n := restart(quota / 2)
 	require.Equal(t, 1000, fill())
 	stats := n.Stats()

@@ -6,13 +6,13 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // alarmClearingShare is the share of its quota below which a node clears its own NOSPACE alarm.
 const alarmClearingShare = 0.8
 
-// A slotRange is the content of storage.AlarmFile.
+// A slotRange is the content of datafile.Alarm.
 type slotRange struct {
 	First paxos.Slot `json:"first"`
 	Last  paxos.Slot `json:"last"`
@@ -82,7 +82,7 @@ func (n *Node) quotaAlarmSince() paxos.Slot {
 // saveQuotaAlarm records the reason for the alarm in the snapshot that is being taken at slot.
 func (n *Node) saveQuotaAlarm(slot paxos.Slot) {
 	if first := n.quotaAlarmSince(); first != 0 {
-		n.saveSideFile(storage.AlarmFile, slotRange{first, slot})
+		n.saveSideFile(datafile.Alarm, slotRange{first, slot})
 	}
 }
 

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 func (c *cluster) isIncomplete(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, storage.IncompleteFile))
+	_, err := os.Stat(filepath.Join(dir, datafile.Incomplete))
 	return err == nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
@@ -26,9 +27,9 @@ func NewBuilder() *kv.Builder {
 // directory must not contain a log. If Restore fails or ctx is canceled, empty the directory before
 // you try again. A node never serves a part of s from it.
 func Restore(ctx context.Context, c Config, s *kv.Store) error {
-	files := map[string][]byte{storage.RestoredFile: nil}
+	files := map[string][]byte{datafile.Restored: nil}
 	if len(c.Peers) > 0 {
-		files[storage.AddressesFile] = peer.AddressesOf(c.Peers)
+		files[datafile.Addresses] = peer.AddressesOf(c.Peers)
 	}
 	snapshot := storeSnapshotWriter{s.Clone(), func(int64) {}}
 	return storage.Create(ctx, c.engineConfig(), storage.RestoredSlot, snapshot, files)

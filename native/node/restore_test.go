@@ -14,7 +14,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // foreignStore returns a store that looks as if it came from another cluster.
@@ -107,7 +107,7 @@ func TestRecoveryKeepsEveryWriteOnTheSurvivingDisks(t *testing.T) {
 
 	do(t, c.nodes[leader], put("first", "write"))
 	c.eventually("all disks to be marked as complete", func() bool {
-		files, err := filepath.Glob(filepath.Join(c.root, "*", storage.IncompleteFile))
+		files, err := filepath.Glob(filepath.Join(c.root, "*", datafile.Incomplete))
 		require.NoError(t, err)
 		return len(files) == 0
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/wire"
@@ -60,7 +61,7 @@ func TestRivalStopsOnlyANodeOnProbation(t *testing.T) {
 	t.Parallel()
 	served := func(minutes int) func(*cluster) {
 		return func(c *cluster) {
-			c.restartWith(storage.ProbationFile,
+			c.restartWith(datafile.Probation,
 				storage.EncodeFacts(c.nodes[1].Status().Disk, minutes))
 		}
 	}
@@ -71,16 +72,16 @@ func TestRivalStopsOnlyANodeOnProbation(t *testing.T) {
 		"new":          {true, func(*cluster) {}},
 		"for 23 hours": {true, served(23 * 60)},
 		"for a day":    {false, served(24 * 60)},
-		"damaged file": {true, func(c *cluster) { c.restartWith(storage.ProbationFile, []byte{}) }},
+		"damaged file": {true, func(c *cluster) { c.restartWith(datafile.Probation, []byte{}) }},
 		"foreign file": {false, func(c *cluster) {
-			c.restartWith(storage.ProbationFile, storage.EncodeFacts([16]byte{1}, 0))
+			c.restartWith(datafile.Probation, storage.EncodeFacts([16]byte{1}, 0))
 		}},
 		"kept in advance": {false, func(c *cluster) {
 			require.NoError(c.t, c.nodes[1].engine.Keep(c.t.Context(), 1))
 		}},
 		"crash halfway through keep": {false, func(c *cluster) {
 			c.meetRival()
-			c.restartWith(storage.ProbationFile, nil)
+			c.restartWith(datafile.Probation, nil)
 		}},
 		"shrunk to one voter": {false, func(c *cluster) {
 			c.start(2)
@@ -122,14 +123,14 @@ func TestEmptyRivalSparesANodeThatHasYetToExecuteItsOnlyWrite(t *testing.T) {
 		return err == nil || errors.Is(err, base.ErrRival)
 	})
 	c.stop(1)
-	require.NoFileExists(t, filepath.Join(c.dir(1), storage.RivalFile))
+	require.NoFileExists(t, filepath.Join(c.dir(1), datafile.Rival))
 }
 
 func TestStopForARivalOutlastsDamageToItsFile(t *testing.T) {
 	t.Parallel()
 	c := newFounder(t)
 	c.meetRival()
-	c.restartWith(storage.RivalFile, []byte("{"))
+	c.restartWith(datafile.Rival, []byte("{"))
 	require.True(t, c.stoppedByRival())
 	require.NoError(t, c.nodes[1].engine.Keep(t.Context(), 1))
 	require.False(t, c.stoppedByRival())

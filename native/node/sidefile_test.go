@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
@@ -52,18 +53,18 @@ func TestFailedChangeOfASmallFileIsRepeated(t *testing.T) {
 	path := func(name string) string { return filepath.Join(c.dir(1), name) }
 	// A folder that is not empty can be neither removed nor replaced.
 	block := func(name string) { require.NoError(t, os.MkdirAll(path(name+"/x"), 0o700)) }
-	block(storage.WritersFile)
+	block(datafile.Writers)
 	c.start(1)
-	require.NoError(t, os.Remove(path(storage.IncompleteFile)))
-	block(storage.IncompleteFile)
+	require.NoError(t, os.Remove(path(datafile.Incomplete)))
+	block(datafile.Incomplete)
 	c.start(2)
-	c.awaitLog(1, "file="+storage.IncompleteFile)
+	c.awaitLog(1, "file="+datafile.Incomplete)
 
-	require.NoError(t, os.Remove(path(storage.IncompleteFile+"/x")))
-	require.NoError(t, os.RemoveAll(path(storage.WritersFile)))
+	require.NoError(t, os.Remove(path(datafile.Incomplete+"/x")))
+	require.NoError(t, os.RemoveAll(path(datafile.Writers)))
 	c.eventually("both files to be right", func() bool {
-		_, err := os.Stat(path(storage.IncompleteFile))
-		writers, _ := os.ReadFile(path(storage.WritersFile))
+		_, err := os.Stat(path(datafile.Incomplete))
+		writers, _ := os.ReadFile(path(datafile.Writers))
 		return os.IsNotExist(err) && storage.CheckWriters(writers) == nil
 	})
 }

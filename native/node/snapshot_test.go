@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
 // frequentSnapshots configures a node to take a snapshot every few records, and to use small log
@@ -159,8 +161,8 @@ func TestDamagedSnapshotFallsBackToThePreviousOne(t *testing.T) {
 	unrepaired := t.TempDir() // the node replaces its files as soon as it runs
 	require.NoError(t, os.CopyFS(unrepaired, os.DirFS(c.dir(1))))
 	c.start(1)
-	require.Contains(t, c.logs[1].String(), "a snapshot is damaged")
-	require.Contains(t, c.logs[1].String(), filepath.Base(files[1]))
+	c.awaitLog(1, "a snapshot is damaged")
+	c.awaitLog(1, filepath.Base(files[1]))
 	require.NotContains(t, c.logs[1].String(), "must not vote", "it does")
 	c.eventually("all to be there", func() bool { return c.nodes[1].Status().Store.Keys == 200 })
 	c.stop(1)
@@ -226,4 +228,29 @@ func TestFrequentlyRestartedNodeStillWritesSnapshots(t *testing.T) {
 	c.start(1)
 	c.fill(1, 14, 14)
 	c.eventually("a snapshot", func() bool { return len(c.snapshotFiles(1)) > 0 })
+}
+
+func TestSnapshotThatCannotBeOpenedIsNotCalledDamaged(t *testing.T) {
+	t.Parallel()
+	d := memfs.New(64 << 20)
+	c := newCluster(t, 1, func(c *Config) {
+		frequentSnapshots(c)
+		withMemoryDisk(c, d)
+	})
+	c.start(1)
+	c.fill(1, 0, 200)
+	c.eventually("the log to be released", func() bool { return c.firstRecord(1) > 1 })
+	c.stop(1)
+
+	isSnapshot := func(c memfs.Call) bool { return strings.HasPrefix(c.File, "snap-") }
+	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENOMEM, syscall.EACCES} {
+		d.FailCallsWith(errno, isSnapshot)
+		_, err := Open(c.config(1))
+		require.ErrorIs(t, err, errno)
+		require.NotContains(t, err.Error(), "restore")
+		require.NotContains(t, c.logs[1].String(), "damaged")
+	}
+	d.FailCalls(nil)
+	c.start(1)
+	c.eventually("all to be there", func() bool { return c.nodes[1].Status().Store.Keys == 200 })
 }

@@ -35,7 +35,8 @@ type Status struct {
 	Members  []Member // ordered by node number; shared, so do not modify it
 	// OtherStores are the nodes whose stores were found to differ from this one's.
 	OtherStores paxos.NodeSet
-	// WrongStores are the nodes whose stores differ from the majority's. They serve no clients.
+	// WrongStores are the nodes whose stores differ from the majority's. Each of them stops serving
+	// clients once it has learned that too.
 	WrongStores paxos.NodeSet
 	Troubles    []string // health messages, one line each; shared, so do not modify it
 	PeerTLS     bool     // nodes are dialed with TLS

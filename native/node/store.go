@@ -41,6 +41,7 @@ type stateMachine struct {
 	buf               []byte // reused for encoding responses
 	responseArena     []byte // memory for the next short responses
 	appliedSlot       paxos.Slot
+	scannedKeys       int64 // by the entries of the log, in every store that this machine has had
 	leaseExpirer      leaseExpirer
 	compactor         compactor
 	multipartCommands multipartCommandTracker
@@ -120,7 +121,9 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 		}
 
 		var shared *kv.Response
+		scannedBefore := m.store.ScannedKeys()
 		m.buf, shared = m.store.ApplyShared(e.Client, e.Seq, e.Data, m.buf[:0], maxBytes)
+		m.scannedKeys += m.store.ScannedKeys() - scannedBefore
 		if shared != nil {
 			r.Shared = sharedResponse{shared}
 		} else if wanted {
@@ -214,6 +217,7 @@ func (m *stateMachine) Summary() base.Summary {
 		Revision:      t.Revision,
 		Bytes:         t.Bytes,
 		SnapshotBytes: m.estimateSnapshotBytes(t) + m.multipartCommands.totalBytes(),
+		ScannedKeys:   m.scannedKeys,
 		Shrinking:     state.compactionInProgress,
 		DeletionBytes: min(t.Bytes, typicalKeyBytes*t.Keys) + snapshotBytesPerVersion*t.Keys,
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
@@ -88,7 +89,7 @@ func TestSingleNodeRecreatesItsDeletedDirectory(t *testing.T) {
 	_, err := Open(Config{Dir: c.dir(1), Cluster: c.name, Node: 1, Peers: c.peers})
 	require.ErrorContains(t, err, "in use")
 	c.stop(1)
-	require.FileExists(t, filepath.Join(c.dir(1), storage.WritersFile))
+	require.FileExists(t, filepath.Join(c.dir(1), datafile.Writers))
 	c.start(1)
 	require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
 }

@@ -1,4 +1,4 @@
-// Package pipeline is for users who need a client for a node's /kv endpoint. It also defines that
+// Package pipeline lets you send requests to a node's /kv endpoint. It also defines that
 // endpoint's protocol. The protocol pipelines many requests of etcd's KV service over one
 // WebSocket. It is meant for browsers, and for programs that need more throughput than gRPC offers.
 //
@@ -70,7 +70,8 @@ func Cut(message []byte) (r Record, rest []byte, err error) {
 	if len(message) < recordHeaderBytes {
 		return r, nil, ErrRecord
 	}
-	n, rest := binary.LittleEndian.Uint32(message[5:]), message[recordHeaderBytes:]
+	n := binary.LittleEndian.Uint32(message[5:])
+	rest = message[recordHeaderBytes:]
 	if uint64(n) > uint64(len(rest)) {
 		return r, nil, ErrRecord
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // These tests follow "When a restart changes results" in operations.md.
@@ -61,7 +61,7 @@ func newRewordedGroup(t *testing.T, version int) memCluster {
 	r.requireServingWithWarning(1, 2, 3)
 	_, err := r.groups[1].Do(t.Context(), []byte("+0"))
 	require.ErrorIs(t, err, ErrVersion)
-	require.NotContains(t, err.Error(), storage.ResultsFile)
+	require.NotContains(t, err.Error(), datafile.Results)
 	return r
 }
 
@@ -82,7 +82,7 @@ func (r memCluster) requireHealthyAndReworded() {
 }
 
 func (r memCluster) savedHash(node int) string {
-	saved, _ := r.disks[node].Copy().Mount().ReadFile(storage.ResultsFile)
+	saved, _ := r.disks[node].Copy().Mount().ReadFile(datafile.Results)
 	_, rest, found := bytes.Cut(saved, []byte(`"hash":`))
 	hash, _, _ := bytes.Cut(rest, []byte(","))
 	lastSlot := fmt.Appendf(nil, `"slot":%d,`, r.groups[1].Status().Applied)

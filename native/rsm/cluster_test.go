@@ -8,8 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -18,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -66,7 +65,7 @@ func newCluster(t *testing.T, size int) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), peers: map[int]string{}, groups: map[int]*Group{},
 		lists: map[int]*listMachine{}, adjustConfig: func(*Config) {}}
 	for node := range size {
-		c.peers[node+1] = freeAddress(t)
+		c.peers[node+1] = testenv.FreeAddress(t)
 	}
 	t.Cleanup(func() {
 		for node := range c.groups {
@@ -74,18 +73,6 @@ func newCluster(t *testing.T, size int) *cluster {
 		}
 	})
 	return c
-}
-
-// freeAddress uses a loopback address of its own where the system has several, because another
-// test may take a port of 127.0.0.1 while a node is down.
-func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.1:0", 1+rand.IntN(254), rand.IntN(256)))
-	if err != nil {
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (c *cluster) start(nodes ...int) {

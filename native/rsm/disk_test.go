@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/plain"
@@ -61,6 +62,7 @@ func TestOnDiskStateMachineRestartsWithoutSnapshotOrReplay(t *testing.T) {
 
 // The directory begins with a whole snapshot, so the steps include those of Restore.
 func TestOnDiskStateMachineSurvivesACrashAtEveryStep(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const before, after = 10, 22
 	r := newMemCluster(t, 1)
@@ -122,7 +124,7 @@ func TestCommandIsNotAcknowledgedIfTheDatabaseCommitFails(t *testing.T) {
 func TestHealthCheckFailsAfterAFailedCommit(t *testing.T) {
 	t.Parallel()
 	r, l := newMemCluster(t, 1), newLedger(ledgerFile{})
-	r.peers = map[int]string{1: freeAddress(t)}
+	r.peers = map[int]string{1: testenv.FreeAddress(t)}
 	g, err := r.open(1, r.disks[1].Mount(), l)
 	require.NoError(t, err)
 	broken := errors.New("input/output error")

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -54,7 +54,7 @@ func divergedCluster(t *testing.T, stamps ...string) memCluster {
 }
 
 func (r memCluster) awaitVerdict(node int) {
-	r.eventually(func() bool { return len(r.files(node, storage.VerdictFile)) > 0 })
+	r.eventually(func() bool { return len(r.files(node, datafile.Verdict)) > 0 })
 }
 
 func (r memCluster) awaitServing(nodes ...int) {
@@ -79,7 +79,7 @@ func TestWrongNodeStaysOutWithoutItsPeersAndAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	r := divergedCluster(t, "", "", "wrong")
 	r.eventually(func() bool {
-		return len(r.files(3, storage.VerdictFile)) > 0 && r.disks[3].Synced()
+		return len(r.files(3, datafile.Verdict)) > 0 && r.disks[3].Synced()
 	})
 	r.stop(1)
 	r.eventually(func() bool { return strings.Contains(r.healthMessages(3), "has differed") })
@@ -91,7 +91,7 @@ func TestWrongNodeStaysOutWithoutItsPeersAndAcrossRestarts(t *testing.T) {
 
 	r.deploy(3, "") // the correct code computes the state again from the log
 	r.awaitServing(3)
-	r.eventually(func() bool { return len(r.files(3, storage.VerdictFile)) == 0 })
+	r.eventually(func() bool { return len(r.files(3, datafile.Verdict)) == 0 })
 }
 
 func TestRollbackOfAFaultyDeployToTwoNodesBringsAllThreeBack(t *testing.T) {
@@ -188,7 +188,7 @@ func TestOutvotedSurvivorIsRefusedUntilItsVerdictIsDeleted(t *testing.T) {
 		c.groups[i+1] = open(Config{Dir: dir(i + 1), Node: i + 1, Peers: c.peers}, stamp)
 	}
 	c.do(1, "1")
-	verdict := filepath.Join(dir(3), storage.VerdictFile)
+	verdict := filepath.Join(dir(3), datafile.Verdict)
 	c.eventually(func() bool { _, err := os.Stat(verdict); return err == nil })
 	for _, node := range []int{3, 2, 1} {
 		c.stop(node)
@@ -197,7 +197,7 @@ func TestOutvotedSurvivorIsRefusedUntilItsVerdictIsDeleted(t *testing.T) {
 	config := Config{Dir: dir(4)}
 	err := Recover(t.Context(), config, dir(3))
 	require.ErrorIs(t, err, ErrInvalid)
-	require.ErrorContains(t, err, "delete its file "+storage.VerdictFile)
+	require.ErrorContains(t, err, "delete its file "+datafile.Verdict)
 	require.NoDirExists(t, config.Dir)
 	require.NoError(t, os.Remove(verdict))
 	require.NoError(t, Recover(t.Context(), config, dir(3)))

@@ -1,4 +1,4 @@
-// Package rsm is for users who replicate their own state machine across a few machines. You write
+// Package rsm lets you replicate your own state machine across a few machines. You write
 // [Machine]'s three methods. The package supplies the durable log, the transport with TLS,
 // snapshots, membership changes, the witness, metrics and the flight recorder. It is the engine on
 // which Synod's key-value store runs.

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -105,7 +105,7 @@ func TestFirstSnapshotHasTheVersionOfTheFirstCommand(t *testing.T) {
 	r.mustOpen(1, w)
 	r.do(1, "0")
 	r.stop(1)
-	r.disks[1].Replace(storage.ResultsFile, nil)
+	r.disks[1].Replace(datafile.Results, nil)
 	r.run(wallet{version: 3}, 1)
 	require.Equal(t, "3", r.do(1, "0"))
 }
@@ -193,8 +193,8 @@ func TestFailedFirstSnapshotOnlyWarns(t *testing.T) {
 // makeOld stops a node, and removes the files that release 0.5 would not have written yet.
 func (r memCluster) makeOld(node int) {
 	r.stop(node)
-	for _, name := range slices.Concat(r.files(node, "snap-"), r.files(node, storage.ResultsFile),
-		r.files(node, storage.OriginFile)) {
+	for _, name := range slices.Concat(r.files(node, "snap-"), r.files(node, datafile.Results),
+		r.files(node, datafile.Origin)) {
 		r.disks[node].Replace(name, nil)
 	}
 }
@@ -277,7 +277,7 @@ func TestNewNodeDoesNotTakeAConstantStubForItsState(t *testing.T) {
 	r.eventually(func() bool {
 		r.do(2, "0")
 		time.Sleep(time.Duration(base.StatusPeriod) / 3)
-		return slices.Contains(r.disks[2].Names(), storage.ResultsFile)
+		return slices.Contains(r.disks[2].Names(), datafile.Results)
 	})
 	r.run(stub, 2)
 	require.Equal(t, "70", r.do(2, "0"))
@@ -419,13 +419,13 @@ func TestExistingGroupSavesAgreedResultsAndTakesNoSnapshot(t *testing.T) {
 			r.run(faulty, node)
 			r.awaitTrouble(node, "and 3 differ in slot")
 		}
-		require.Never(t, func() bool { return len(r.files(1, storage.ResultsFile)) > 0 },
+		require.Never(t, func() bool { return len(r.files(1, datafile.Results)) > 0 },
 			2*time.Second, 50*time.Millisecond)
 		r.makeOld(2) // it may have agreed with node 1 before it was connected to node 3
 		r.run(right, 1, 2)
 		r.awaitServing(1, 2, 3)
 		for node := 1; node <= 3; node++ {
-			r.eventually(func() bool { return len(r.files(node, storage.ResultsFile)) > 0 })
+			r.eventually(func() bool { return len(r.files(node, datafile.Results)) > 0 })
 		}
 		for node := 1; node <= 3; node++ {
 			r.run(right, node)

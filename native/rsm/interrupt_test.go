@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -39,11 +40,11 @@ func (m endlessRestore) Restore(r io.Reader) error {
 func TestRestoreIsInterruptedByCloseAndRepeatedByOpen(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 1)
-	r.peers = map[int]string{1: freeAddress(t)}
+	r.peers = map[int]string{1: testenv.FreeAddress(t)}
 	r.mustOpen(1, newLedger(ledgerFile{}))
 	r.fill(1, 1, 40)
 	r.awaitTrimming(1)
-	r.peers[2], r.disks[2] = freeAddress(t), memfs.New(1<<30)
+	r.peers[2], r.disks[2] = testenv.FreeAddress(t), memfs.New(1<<30)
 	m := endlessRestore{newLedger(ledgerFile{}), make(chan struct{})}
 	r.mustOpen(2, m)
 	<-m.began

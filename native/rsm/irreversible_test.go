@@ -14,9 +14,9 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -62,7 +62,7 @@ func TestWholeSnapshotOverwritesAForeignDatabaseOnlyAfterAnInterruptedRestore(t 
 					return
 				}
 				marked := func(name string) bool {
-					return strings.HasSuffix(name, storage.OverwritingFile)
+					return strings.HasSuffix(name, datafile.Overwriting)
 				}
 				if !slices.ContainsFunc(r.disks[1].Names(), marked) {
 					m := newLedger(foreign.file)
@@ -125,7 +125,7 @@ func TestSurvivorWithAnUnreadableVerdictIsRefused(t *testing.T) {
 	t.Parallel()
 	r := stoppedMemoryLedger(t)
 	_, err := backup.ReadSurvivor(base.Config{Dir: r.dir,
-		Files: unreadableFile{r.disks[1].Mount(), storage.VerdictFile}})
+		Files: unreadableFile{r.disks[1].Mount(), datafile.Verdict}})
 	require.ErrorIs(t, err, fs.ErrPermission)
 }
 
@@ -162,8 +162,8 @@ func TestBackupFailsIfItsNodeIsFoundToBeWrongMeanwhile(t *testing.T) {
 	t.Parallel()
 	r, m := divergedCluster(t, "", "", ""), &heldView{stampingMachine: stampingMachine{stamp: "?"}}
 	r.stop(3)
-	r.stop(2)                                    // so that no majority can outvote node 3 yet
-	r.disks[3].Replace(storage.ResultsFile, nil) // and it cannot find out by itself
+	r.stop(2)                                 // so that no majority can outvote node 3 yet
+	r.disks[3].Replace(datafile.Results, nil) // and it cannot find out by itself
 	r.mustOpen(3, &versionedMachine{Machine: m, version: 1})
 	began, resume := make(chan struct{}), make(chan struct{})
 	release := sync.OnceFunc(func() { close(resume) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/request"
@@ -50,7 +51,7 @@ func TestNodesReconnectAfterTheirAddressesChange(t *testing.T) {
 	for _, nodes := range [][]int{{1, 2}, {3}} {
 		for _, node := range nodes {
 			c.stop(node)
-			c.peers[node] = freeAddress(t)
+			c.peers[node] = testenv.FreeAddress(t)
 		}
 		c.start(nodes...)
 		c.awaitMesh()
@@ -61,7 +62,7 @@ func TestNodesReconnectAfterTheirAddressesChange(t *testing.T) {
 	for node := range c.peers {
 		c.stop(node)
 	}
-	first[2] = freeAddress(t)
+	first[2] = testenv.FreeAddress(t)
 	c.start(1)
 	c.eventually(func() bool {
 		saved, _ := peer.SavedPeers(filepath.Join(c.dir, "1"))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
@@ -185,10 +186,10 @@ func TestAdviceForALostDirectoryKeepsTheOnlyDatabase(t *testing.T) {
 func TestNodeWithAnOlderStateMachineCannotBecomeAVoter(t *testing.T) {
 	t.Parallel()
 	r, old := newMemCluster(t, 1), newVersionedMachine(1)
-	r.peers = map[int]string{1: freeAddress(t)}
+	r.peers = map[int]string{1: testenv.FreeAddress(t)}
 	r.mustOpen(1, newVersionedMachine(2))
 	r.do(1, "2")
-	r.peers[2], r.disks[2] = freeAddress(t), memfs.New(1<<30)
+	r.peers[2], r.disks[2] = testenv.FreeAddress(t), memfs.New(1<<30)
 	r.mustOpen(2, old)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()

@@ -14,9 +14,9 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // replaceSnapshots stops nodes and overwrites their snapshots. Nil removes them.
@@ -57,7 +57,7 @@ func TestStoredOriginFileKeepsItsFormatAndDigest(t *testing.T) {
 	r.run(wallet{balance: 100}, 1)
 	r.do(1, "-30")
 	r.replaceSnapshots([]byte("damaged"), 1)
-	written, own := r.disks[1].Stored(storage.OriginFile), struct{ Disk string }{}
+	written, own := r.disks[1].Stored(datafile.Origin), struct{ Disk string }{}
 	require.NoError(t, json.Unmarshal(written, &own))
 	stored, storedDisk := string(testenv.ReadFile(t, "testdata/ORIGIN-1")), [16]byte{1}
 	require.Equal(t, stored,
@@ -65,10 +65,10 @@ func TestStoredOriginFileKeepsItsFormatAndDigest(t *testing.T) {
 
 	// Without the snapshot, the node opens only if this file vouches for the machine.
 	for _, useless := range [][]byte{nil, written[1:], []byte(stored)} {
-		r.disks[1].Replace(storage.OriginFile, useless)
+		r.disks[1].Replace(datafile.Origin, useless)
 		require.ErrorAs(t, r.tryOpen(1, &wallet{balance: 100}), new(*disk.CorruptError))
 	}
-	r.disks[1].Replace(storage.OriginFile, written)
+	r.disks[1].Replace(datafile.Origin, written)
 	r.run(wallet{balance: 100}, 1)
 	require.Equal(t, "70", r.do(1, "0"))
 }
@@ -134,7 +134,7 @@ func TestLogBringsBackWhatALateFirstSnapshotHasDropped(t *testing.T) {
 
 	r.replaceSnapshots(nil, 1, 2)
 	for node := 1; node <= 2; node++ {
-		r.disks[node].Replace(storage.ResultsFile, nil)
+		r.disks[node].Replace(datafile.Results, nil)
 	}
 	r.run(right, 1)
 	require.NoError(t, r.groups[1].Snapshot(t.Context()))

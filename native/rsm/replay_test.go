@@ -15,8 +15,8 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -69,12 +69,12 @@ func TestRollbackToRelease05ClearsTheWarning(t *testing.T) {
 	r.stop(1)
 
 	// Release 0.5 leaves the file alone, while its snapshots pass the slot that the file names.
-	untouched := r.disks[1].Stored(storage.ResultsFile)
+	untouched := r.disks[1].Stored(datafile.Results)
 	r.run(wallet{version: 1}, 1)
 	r.do(1, "1")
 	require.NoError(t, r.groups[1].Snapshot(t.Context()))
 	r.stop(1)
-	r.disks[1].Replace(storage.ResultsFile, untouched)
+	r.disks[1].Replace(datafile.Results, untouched)
 
 	r.run(wallet{version: 1}, 1)
 	require.Equal(t, "71", r.do(1, "0"))
@@ -96,10 +96,10 @@ func TestWarningOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
 		r.run(wallet{version: 1}, 1)
 		r.do(1, "70")
 		r.run(wallet{version: 1}, 1)
-		earlier := r.disks[1].Stored(storage.ResultsFile)
+		earlier := r.disks[1].Stored(datafile.Results)
 		r.do(1, "1")
 		r.stop(1)
-		r.disks[1].Replace(storage.ResultsFile, earlier)
+		r.disks[1].Replace(datafile.Results, earlier)
 		return r
 	}
 	t.Run("by a repair", func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestChangedReplayIsFoundAfterACrash(t *testing.T) {
 	r.run(wallet{version: 1}, 1)
 	r.do(1, "70")
 	r.eventually(func() bool {
-		b, _ := r.disks[1].Copy().Mount().ReadFile(storage.ResultsFile)
+		b, _ := r.disks[1].Copy().Mount().ReadFile(datafile.Results)
 		return bytes.Contains(b, fmt.Appendf(nil, `"slot":%d,`, r.groups[1].Status().Applied))
 	})
 	r.crash(1)
@@ -143,7 +143,7 @@ func TestNodeWithoutAUsableDigestServes(t *testing.T) {
 		r.run(wallet{version: 1}, 1)
 		r.do(1, "70")
 		r.stop(1)
-		r.disks[1].Replace(storage.ResultsFile, content)
+		r.disks[1].Replace(datafile.Results, content)
 		r.run(wallet{version: 1, fee: 5}, 1)
 		require.Equal(t, "60", r.do(1, "0"))
 	}
@@ -237,7 +237,7 @@ func TestLogIsTrimmedIfNoPeerHasTheEarlierResults(t *testing.T) {
 
 	// Once one node has accepted the results, the others find a majority for theirs.
 	r.stop(1)
-	r.disks[1].Replace(storage.ResultsFile, nil)
+	r.disks[1].Replace(datafile.Results, nil)
 	r.run(wallet{version: 1, fee: 5}, 1)
 	for node := 1; node <= 3; node++ {
 		r.eventually(func() bool { return r.healthMessages(node) == "" })
@@ -287,7 +287,7 @@ func TestVersionRisesOnceAChangedReplayIsAccepted(t *testing.T) {
 	r.run(wallet{}, 1)
 	r.do(1, "70")
 	r.stop(1)
-	r.disks[1].Replace(storage.ResultsFile, nil)
+	r.disks[1].Replace(datafile.Results, nil)
 	r.run(wallet{version: 1, fee: 5}, 1)
 	require.Equal(t, "65", r.do(1, "5"))
 }

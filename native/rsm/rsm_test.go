@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/certs/certstest"
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
@@ -70,7 +71,7 @@ func TestMembersAreAddedReplacedAndRemoved(t *testing.T) {
 	for i := range 100 {
 		c.do(1, fmt.Sprint(i))
 	}
-	c.peers[3] = freeAddress(t)
+	c.peers[3] = testenv.FreeAddress(t)
 	c.adjustConfig = func(c *Config) { c.Join = true }
 	c.start(3)
 	require.Len(t, c.read(3), 100)

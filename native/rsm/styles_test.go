@@ -32,7 +32,8 @@ func TestEveryStyleOfMachineSurvivesUpgradesRestartsAndGrowth(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				dir, program := t.TempDir(), founders[c.release]
-				addresses := []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+				addresses := []string{testenv.FreeAddress(t), testenv.FreeAddress(t),
+					testenv.FreeAddress(t)}
 				// The group is founded, upgraded, restarted with a new node, and restarted again.
 				for start, size := range []int{2, 2, 3, 3} {
 					flags := []string{"-style", style, "-version", fmt.Sprint(c.version),

@@ -1,4 +1,4 @@
-// Package snapfile is for users who write or read etcd snapshot files, which `synod backup` and
+// Package snapfile lets you write and read etcd snapshot files, which `synod backup` and
 // `etcdctl snapshot save` download from a Synod node or from an etcd server. etcd's own tools can
 // read the files that this package writes, and it can read files written by etcd 3.4 to 3.6. The
 // format therefore serves both for backups and for migrating from and to etcd.

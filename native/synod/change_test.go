@@ -8,12 +8,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // TestAcknowledgedWritesSurviveMembershipChanges replaces the disk of each node in turn, or
 // removes the node and adds it again. The leader may be killed in the middle of each change. The
 // clients' history must stay linearizable.
 func TestAcknowledgedWritesSurviveMembershipChanges(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newProcessCluster(t, "--election", "400ms")
 	changes := soakRepeats(clusterSize)

@@ -15,8 +15,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -108,7 +108,7 @@ func TestAdviceForStoresWithoutAMajorityLeadsToAWorkingCluster(t *testing.T) {
 func TestRestoreRefusesAnOutvotedSurvivor(t *testing.T) {
 	t.Parallel()
 	c := newDivergedCluster(t, 3)
-	verdict := filepath.Join(c.dataDir(3), storage.VerdictFile)
+	verdict := filepath.Join(c.dataDir(3), datafile.Verdict)
 	c.eventually("the verdict", func() bool { _, err := os.Stat(verdict); return err == nil })
 	c.kill(3)
 	restore := []string{"restore", "--survivor", c.dataDir(3), "--data-dir", t.TempDir()}
@@ -121,7 +121,7 @@ func TestOutvotedNodeServesNobodyWithOrWithoutRedirection(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := newDivergedCluster(t, 3)
-	verdict := filepath.Join(c.dataDir(3), storage.VerdictFile)
+	verdict := filepath.Join(c.dataDir(3), datafile.Verdict)
 	c.eventually("the verdict", func() bool { _, err := os.Stat(verdict); return err == nil })
 	for _, flag := range []string{"--redirect-clients=false", "--redirect-clients"} {
 		c.kill(3)

@@ -83,15 +83,7 @@ func buildEtcdProgram(t *testing.T, name string) string {
 
 // startEtcd starts an etcd server, and waits until it responds.
 func startEtcd(t *testing.T, server, dir string) (*clientv3.Client, func()) {
-	host := randomLoopback(t)
-	var urls []string
-	for range 2 {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-		require.NoError(t, err)
-		defer l.Close()
-		urls = append(urls, "http://"+l.Addr().String())
-		require.NoError(t, l.Close())
-	}
+	urls := []string{"http://" + testenv.FreeAddress(t), "http://" + testenv.FreeAddress(t)}
 	c := exec.CommandContext(t.Context(), server, "--data-dir", dir, "--log-level", "error",
 		"--listen-client-urls", urls[0], "--advertise-client-urls", urls[0],
 		"--listen-peer-urls", urls[1], "--initial-advertise-peer-urls", urls[1],

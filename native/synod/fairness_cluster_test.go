@@ -15,6 +15,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 var loadedRelease = flag.String("release", "",
@@ -62,7 +64,7 @@ func newLoadedCluster(t *testing.T) *loadedCluster {
 
 // startThinRelay forwards connections to an address at linkRate, and returns its own address.
 func (c *loadedCluster) startThinRelay(to string) string {
-	l, err := net.Listen("tcp", net.JoinHostPort(randomLoopback(c.t), "0"))
+	l, err := net.Listen("tcp", testenv.FreeAddress(c.t))
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = l.Close() })
 	go func() {

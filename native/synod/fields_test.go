@@ -169,11 +169,13 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	askUntilFresh(".self.peer_health[]", "member list", endpoint)
 	askUntilFresh(".nodes[].self.health", "status", endpoint)
 	askUntilFresh(".nodes[].self.peer_health[]", "status", endpoint)
-	// A peer's conditions appear only while it has some.
+	// The conditions of a node or its peer appear only while it has some.
 	require.NoError(t, os.Rename(c.dataDir(3), c.dataDir(3)+".moved"))
 	c.eventually("a peer's condition", func() bool {
 		return strings.Contains(c.member(1, "list", "--json"), "disk_unwritable")
 	})
+	ask("member lead", "2", restarted)
+	ask("member list", restarted)
 	ask("member lead", "2", endpoint)
 	ask("member list", endpoint)
 	ask("status", endpoint)

@@ -202,8 +202,7 @@ func TestRestoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
 		failEachSystemCall(t, from, files, command, func(t *testing.T, r failedRun) {
 			requireIntact(t, from, r.dir)
 			if r.code != 0 {
-				// Package disk cannot tell a failed lookup from an unmounted directory.
-				require.Regexp(t, syscall.EIO.Error()+"|unmounted", r.out)
+				require.Contains(t, r.out, syscall.EIO.Error())
 				left, _ := os.ReadDir(r.path("new"))
 				if len(left) == 0 || strings.Contains(r.out, backup.ErrFilesRemain.Error()) {
 					return // the next attempt begins as the first one did

@@ -45,13 +45,15 @@ func TestStoreGuideSurvivesFaultsAfterACompaction(t *testing.T) {
 	for _, fault := range []struct {
 		name       string
 		begin, end func()
+		expiresAll bool // the standbys lose their keys, together with the holder
 	}{
-		{"cut", func() { cut("13 31 23 32") }, func() { cut("") }},
-		{"freeze", func() { signal(syscall.SIGSTOP) }, func() { signal(syscall.SIGCONT) }},
-		{"restart", restart, func() {}},
+		{"cut", func() { cut("13 31 23 32") }, func() { cut("") }, false},
+		{"cut-and-expiry", func() { cut("13 31 23 32") }, func() { cut("") }, true},
+		{"freeze", func() { signal(syscall.SIGSTOP) }, func() { signal(syscall.SIGCONT) }, false},
+		{"restart", restart, func() {}, false},
 	} {
 		t.Log(fault.name)
-		var awaitStandbys []func()
+		var awaitStandbys []func(bool)
 		for prefix, program := range programs {
 			awaitStandbys = append(awaitStandbys, c.startStandbys(prefix, program))
 		}
@@ -59,7 +61,7 @@ func TestStoreGuideSurvivesFaultsAfterACompaction(t *testing.T) {
 		fault.begin()
 		c.incrementOnce(fault.name)
 		for _, await := range awaitStandbys {
-			await()
+			await(fault.expiresAll)
 		}
 		fault.end()
 		c.awaitHealthy()
@@ -103,8 +105,8 @@ func (c *guideCluster) watchersAt(nodes ...int) (sum int) {
 }
 
 // startStandbys takes a lock, and starts contenders until two of them wait at node 3. The returned
-// function releases the lock, and requires that each of them gets its turn.
-func (c *guideCluster) startStandbys(prefix, program string) (await func()) {
+// function releases the lock, and requires that each of them gets its turn, and its own token.
+func (c *guideCluster) startStandbys(prefix, program string) (await func(expiresAll bool)) {
 	put(c.t, c.client(1), prefix+"holder", "")
 	ctx, cancel := context.WithCancel(c.t.Context())
 	c.t.Cleanup(cancel)
@@ -112,22 +114,42 @@ func (c *guideCluster) startStandbys(prefix, program string) (await func()) {
 	for enough := c.watchersAt(3) + 2; c.watchersAt(3) < enough; {
 		require.Less(c.t, len(standbys), 100, "no standby waits at node 3")
 		before, standby := c.watchersAt(1, 2, 3), exec.CommandContext(ctx, program)
+		standby.Stdout = new(syncBuffer)
 		standby.Stderr = new(syncBuffer)
 		require.NoError(c.t, standby.Start())
 		standbys = append(standbys, standby)
 		c.eventually("a standby to wait", func() bool { return c.watchersAt(1, 2, 3) > before })
 	}
-	return func() {
+	return func(expiresAll bool) {
+		deletion := clientv3.OpDelete(prefix + "holder")
+		if expiresAll {
+			deletion = clientv3.OpDelete(prefix, clientv3.WithPrefix())
+		}
+		_, heldAt := c.readCounter()
 		retry(c.t, func(ctx context.Context) error {
-			_, err := c.client(1).Delete(ctx, prefix+"holder")
+			_, err := c.client(1).Do(ctx, deletion)
 			return err
 		})
+
 		// Each standby may lose a lease's TTL if it cannot release the lock.
 		defer time.AfterFunc(time.Duration(len(standbys))*waitLimit, cancel).Stop()
+		var tokens []int64
 		for _, standby := range standbys {
 			require.NoError(c.t, standby.Wait(), "%s: %s", prefix, standby.Stderr)
+			token := c.lastNumber(fmt.Sprint(standby.Stdout))
+			require.Greater(c.t, token, heldAt, "%s: a token is from the holder's time", prefix)
+			require.NotContains(c.t, tokens, token, "%s: two standbys have one token", prefix)
+			tokens = append(tokens, token)
 		}
 	}
+}
+
+// lastNumber returns the revision with which the output of the guide's client ends.
+func (c *guideCluster) lastNumber(output string) int64 {
+	word := strings.TrimSpace(output[strings.LastIndex(output, " ")+1:])
+	number, err := strconv.ParseInt(word, 10, 64)
+	require.NoError(c.t, err, output)
+	return number
 }
 
 func (c *guideCluster) discardHistory() {

@@ -17,8 +17,12 @@ func helpCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			about, rest, err := c.Root().Find(args)
 			if err != nil || len(rest) > 0 {
-				return cli.BadInputf("unknown command or topic %q; see `synod --help`",
-					strings.Join(args, " "))
+				suggestion := ""
+				if len(rest) > 0 {
+					suggestion = cli.SuggestCommand(about, rest[0])
+				}
+				return cli.BadInputf("unknown command or topic %q%s", strings.Join(args, " "),
+					cli.WithHelp(suggestion, about, "commands"))
 			}
 			about.InitDefaultHelpFlag()
 			return about.Help()

@@ -21,7 +21,7 @@ import (
 
 // kvRequest is one operation of a history, on one key.
 type kvRequest struct {
-	kind     string // get, put, cas
+	kind     string // get, put, cas, or compare, which is a transaction without operations
 	key      string
 	old, new string // cas sets new if the value is old
 }
@@ -30,7 +30,7 @@ type kvRequest struct {
 // take effect at any later time, or never.
 type kvOutcome struct {
 	value   string // for a get; "" if the key does not exist
-	swapped bool   // for a cas: whether it succeeded
+	matched bool   // for a cas or a compare: whether the value was old
 	unknown bool
 }
 
@@ -56,17 +56,21 @@ var registerModel = porcupine.Model{
 			return o.value == value, value
 		case "put":
 			return true, r.new
+		case "compare":
+			return o.matched == (value == r.old), value
 		}
 		if value == r.old {
-			return o.swapped || o.unknown, r.new
+			return o.matched || o.unknown, r.new
 		}
-		return !o.swapped, value
+		return !o.matched, value
 	},
 	DescribeOperation: func(input, output any) string { return fmt.Sprint(input, " -> ", output) },
 }
 
 // history records the operations of several concurrent callers.
 type history struct {
+	hasOlderNodes bool // whether the cluster began with a node of an earlier release
+
 	mu            sync.Mutex
 	begin         time.Time
 	ops           []porcupine.Operation
@@ -84,7 +88,7 @@ func (h *history) record(caller int, r kvRequest, do func() (kvOutcome, error)) 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
-	case err != nil && (r.kind == "get" || neverExecuted(err)):
+	case err != nil && (r.kind == "get" || r.kind == "compare" || neverExecuted(err)):
 		h.outcomeCounts[r.kind+" refused"]++
 		return
 	case err != nil:
@@ -140,9 +144,22 @@ func (h *history) runCaller(ctx context.Context, client *clientv3.Client, number
 				_, err := client.Put(one, r.key, r.new)
 				return kvOutcome{}, err
 			})
+			// A client with several endpoints now asks the other nodes, which may lack the write.
+			check := kvRequest{kind: "compare", key: r.key, old: r.new}
+			for range clusterSize - 1 {
+				h.record(number, check, func() (kvOutcome, error) {
+					if h.hasOlderNodes {
+						// Up to 0.8, only an operation makes a transaction linearizable.
+						return commitIfOld(one, client, check, clientv3.OpGet(r.key))
+					}
+					return commitIfOld(one, client, check)
+				})
+			}
 		case 1:
 			r.kind = "cas"
-			h.record(number, r, func() (kvOutcome, error) { return cas(one, client, r) })
+			h.record(number, r, func() (kvOutcome, error) {
+				return commitIfOld(one, client, r, clientv3.OpPut(r.key, r.new))
+			})
 		case 2:
 			h.putUniqueKey(one, client, r.new)
 		default:
@@ -161,13 +178,15 @@ func (h *history) runCaller(ctx context.Context, client *clientv3.Client, number
 	}
 }
 
-func cas(ctx context.Context, client *clientv3.Client, r kvRequest) (kvOutcome, error) {
+// commitIfOld runs a transaction that executes ops if the key has the request's old value.
+func commitIfOld(ctx context.Context, client *clientv3.Client, r kvRequest,
+	ops ...clientv3.Op) (kvOutcome, error) {
 	is := clientv3.Compare(clientv3.Value(r.key), "=", r.old)
 	if r.old == "" {
 		is = clientv3.Compare(clientv3.CreateRevision(r.key), "=", 0)
 	}
-	answer, err := client.Txn(ctx).If(is).Then(clientv3.OpPut(r.key, r.new)).Commit()
-	return kvOutcome{swapped: err == nil && answer.Succeeded}, err
+	answer, err := client.Txn(ctx).If(is).Then(ops...).Commit()
+	return kvOutcome{matched: err == nil && answer.Succeeded}, err
 }
 
 // putUniqueKey writes a key that nobody else writes.
@@ -303,7 +322,7 @@ func checkUnderFaults(t *testing.T, c *processCluster, disturb func(*history)) {
 	c.startAll()
 	c.leader()
 	h := &history{begin: time.Now(), ackedKeys: map[string]string{},
-		outcomeCounts: map[string]int{}}
+		outcomeCounts: map[string]int{}, hasOlderNodes: c.programs != [clusterSize]string{}}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
@@ -327,7 +346,8 @@ func checkUnderFaults(t *testing.T, c *processCluster, disturb func(*history)) {
 func (h *history) hasEnoughAcks() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.ackedKeys) > 20 && h.outcomeCounts["cas done"] > 20
+	return len(h.ackedKeys) > 20 && h.outcomeCounts["cas done"] > 20 &&
+		h.outcomeCounts["compare done"] > 20
 }
 
 // checkFinalState reads all keys through every node, and checks that no acknowledged write is lost

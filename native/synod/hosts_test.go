@@ -30,6 +30,22 @@ type hosts struct {
 // switchHost is the number of the host that connects the others.
 const switchHost = 0
 
+// mountRoot is a script that builds a host's file system in the directory "root". Overlays keep the
+// files that a host writes private to that host. An overlay does not show the mounts below it, so
+// each mount that holds one of the script's arguments gets its own. The upper layers are on a
+// tmpfs, because Linux refuses some file systems there, such as the overlay of a container.
+const mountRoot = `mkdir layers root
+mount -t tmpfs none layers
+for path; do findmnt --noheadings --output TARGET --target "$path"; done | LC_ALL=C sort -u |
+while read -r dir; do
+	layer=$(mktemp -d "$PWD/layers/XXXXXX")
+	mkdir -p "$layer"/{upper,work} "root$dir"
+	mount -t overlay overlay -o "lowerdir=$dir,upperdir=$layer/upper,workdir=$layer/work" "root$dir"
+done
+mount --bind /dev root/dev
+mount --bind /proc root/proc
+mkdir -p root/home/operator`
+
 // newHosts creates one host for each number. Host n has the address 10.0.0.n. The test must run on
 // Linux as root.
 func newHosts(t *testing.T, numbers ...int) *hosts {
@@ -42,6 +58,14 @@ func newHosts(t *testing.T, numbers ...int) *hosts {
 	}
 	testenv.Program(t, "ip")
 	testenv.Program(t, "curl")
+
+	// The hosts need the system, this program, the programs that tests build, and the test data.
+	program, err := os.Executable()
+	require.NoError(t, err)
+	source, err := os.Getwd()
+	require.NoError(t, err)
+	visible := []string{"/", "/etc", "/usr", "/usr/local", "/var", program, h.dir, source}
+
 	h.createNamespaces(switchHost)
 	h.runInNamespaces(switchHost, "ip link add br0 type bridge; ip link set br0 up")
 	for _, n := range numbers {
@@ -51,12 +75,8 @@ func newHosts(t *testing.T, numbers ...int) *hosts {
 				"ip link set port%[1]d master br0 up", n, h.namespacePIDs[n]))
 		h.runInNamespaces(n, fmt.Sprintf("ip addr add 10.0.0.%d/24 dev eth0; ip link set eth0 up; "+
 			"ip link set lo up", n))
-		// The overlay keeps the files that a host writes private to that host.
-		h.runInNamespaces(n,
-			fmt.Sprintf("mkdir -p %s/{upper,work,root}; mount -t overlay overlay -o "+
-				"lowerdir=/,upperdir=%[1]s/upper,workdir=%[1]s/work %[1]s/root; "+
-				"mount --bind /dev %[1]s/root/dev; mount --bind /proc %[1]s/root/proc; "+
-				"mkdir -p %[1]s/root/home/operator", filepath.Dir(h.root(n))))
+		h.runInNamespaces(n, fmt.Sprintf("mkdir %s; cd %[1]s\n%s", filepath.Dir(h.root(n)),
+			mountRoot), visible...)
 	}
 	return h
 }
@@ -81,10 +101,11 @@ func (h *hosts) createNamespaces(n int) {
 }
 
 // runInNamespaces runs a shell command in the namespaces of host n, but outside the host's overlay.
-func (h *hosts) runInNamespaces(n int, line string) {
+func (h *hosts) runInNamespaces(n int, line string, args ...string) {
 	h.t.Helper()
-	out, err := exec.Command("nsenter", "-t", fmt.Sprint(h.namespacePIDs[n]), "-n", "-m",
-		"/bin/bash", "-ec", line).CombinedOutput()
+	enter := []string{"-t", fmt.Sprint(h.namespacePIDs[n]), "-n", "-m"}
+	script := append([]string{"/bin/bash", "-ec", line, "bash"}, args...)
+	out, err := exec.Command("nsenter", append(enter, script...)...).CombinedOutput()
 	require.NoError(h.t, err, "%s: %s", line, out)
 }
 
@@ -171,4 +192,22 @@ func (d *service) stop() {
 	d.hosts.t.Helper()
 	require.NoError(d.hosts.t, d.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(d.hosts.t, d.cmd.Wait(), "%s\n%s", d.commandLine, d.log)
+}
+
+// In a container, the temporary directory is on an overlay. On many other machines, it is a mount
+// of its own, and so is the test's program.
+func TestHostsWorkWithTemporaryFilesOnAnOverlay(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	h := newHosts(t)
+	program, err := os.Executable()
+	require.NoError(t, err)
+	source, err := os.Getwd()
+	require.NoError(t, err)
+
+	h.runInNamespaces(switchHost, `mount -t tmpfs none "$1"; mkdir "$1"/{lower,upper,work,tmp}
+		mount -t overlay overlay -o "lowerdir=$1/lower,upperdir=$1/upper,workdir=$1/work" "$1/tmp"
+		cp "$2" "$1/test"; cd "$3"
+		TMPDIR=$1/tmp "$1/test" -test.v -test.run '^TestFolderWorksOnlyOnItsOwnMachine$' |
+			tee -a /dev/stderr | grep -e '^--- PASS'`, h.dir, program, source)
 }

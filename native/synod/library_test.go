@@ -33,6 +33,18 @@ func TestLibraryCommandListsOneScenarioPerLineInOrderWhenPiped(t *testing.T) {
 	require.Equal(t, karp, listedIDs(t, "--document", "Karp"))
 }
 
+func TestListOfADocumentShowsTheSectionOfEachScenario(t *testing.T) {
+	var entries []lab.EntryJSON
+	printed := outputOf(t, "", "library", "--document", "eth", "--json")
+	require.NoError(t, json.Unmarshal([]byte(printed), &entries))
+	rows := strings.Split(strings.TrimSpace(outputOf(t, "", "library", "--document", "eth")), "\n")
+	require.Len(t, rows, len(entries))
+	for i, e := range entries {
+		require.Contains(t, rows[i], "  "+e.Place+"  ")
+		require.Contains(t, rows[i], e.Title)
+	}
+}
+
 func TestEveryScenarioIsListedUnderItsTopic(t *testing.T) {
 	var entries []lab.EntryJSON
 	printed := outputOf(t, "", "library", "--topics", "--json")

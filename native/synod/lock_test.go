@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
@@ -239,4 +240,61 @@ func (h *lockContenders) check(t *testing.T, client *clientv3.Client) {
 	require.LessOrEqual(t, count, h.ackedIncrements+h.unknownIncrements)
 	t.Logf("held %d times, counted %d, %d in doubt", len(h.holds), h.ackedIncrements,
 		h.unknownIncrements)
+}
+
+// Renewals of such leases wait for each other, which takes a part of their margin.
+func TestShortLeasesSurviveAPauseOfTheLeader(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const leases, ttl = 60, 5 * time.Second
+	c := newProcessCluster(t)
+	c.startAll()
+	c.leader()
+	var clients []*clientv3.Client
+	for n := 1; n <= clusterSize; n++ {
+		clients = append(clients, c.client(n))
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer stop()
+	for i := range leases {
+		client := clients[i%clusterSize]
+		lease, err := client.Grant(ctx, int64(ttl.Seconds()))
+		require.NoError(t, err)
+		all.Go(func() { renewEvery(ctx, client, lease.ID, ttl/3) })
+		time.Sleep(ttl / 3 / leases) // spread the renewals evenly
+	}
+
+	for _, pause := range []time.Duration{2 * time.Second, 3 * time.Second} {
+		time.Sleep(ttl / 2) // a stream's first renewal never waits
+		leader := c.nodes[c.leader()-1].cmd.Process
+		require.NoError(t, leader.Signal(syscall.SIGSTOP))
+		time.Sleep(pause)
+		require.NoError(t, leader.Signal(syscall.SIGCONT))
+		time.Sleep(ttl)
+		retry(t, func(ctx context.Context) error {
+			alive, err := clients[0].Leases(ctx)
+			if err == nil {
+				require.Len(t, alive.Leases, leases, "after a pause of %v", pause)
+			}
+			return err
+		})
+	}
+}
+
+// renewEvery renews a lease on a stream of its own until ctx is done. Unlike etcd's client, it
+// leaves it to the cluster to decide whether the lease has expired.
+func renewEvery(ctx context.Context, client *clientv3.Client, id clientv3.LeaseID,
+	period time.Duration) {
+	for ; ctx.Err() == nil; time.Sleep(pollInterval) {
+		stream, err := pb.NewLeaseClient(client.ActiveConnection()).LeaseKeepAlive(ctx)
+		for err == nil {
+			_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(id)}) // Recv reports any error
+			if _, err = stream.Recv(); err == nil {
+				time.Sleep(period)
+			}
+		}
+	}
 }

@@ -48,8 +48,8 @@ cluster. To get started:
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetHelpCommand(helpCommand())
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return cli.BadInputf("%w%s; `%s --help` lists the flags", cli.ExplainValue(err),
-			cli.SuggestFlag(c, err), c.CommandPath())
+		return cli.BadInputf("%w%s", cli.ExplainValue(err),
+			cli.WithHelp(cli.SuggestFlag(c, err), c, "flags"))
 	})
 	// A configurable command also reads its flags from a file and the environment.
 	configurable := cli.Configurable
@@ -68,6 +68,7 @@ cluster. To get started:
 		lab.ShowCommand(), lab.LinkCommand(), lab.FmtCommand(), lab.ProtocolsCommand())
 	addGroup(root, "Find bugs", lab.ExploreCommand(), lab.FuzzCommand(), lab.ReplayCommand())
 	root.AddCommand(versionCommand(), licensesCommand(), manCommand(), scenarioHelp())
+	addSynonyms(root)
 	root.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "endpoints" { // etcdctl's spelling
 			return "endpoint"
@@ -75,6 +76,30 @@ cluster. To get started:
 		return pflag.NormalizedName(name)
 	})
 	return root
+}
+
+// synonyms lists, for some commands, the words that other programs use for the same task. They only
+// lead to a suggestion.
+var synonyms = map[string][]string{
+	"synod backup":        {"snapshot", "save", "dump"},
+	"synod del":           {"delete", "remove", "rm"},
+	"synod disk verify":   {"check"},
+	"synod get":           {"read", "list", "ls"},
+	"synod member lead":   {"move-leader", "transfer"},
+	"synod member list":   {"ls", "status"},
+	"synod member remove": {"delete", "del", "rm"},
+	"synod play":          {"start", "demo"},
+	"synod put":           {"set", "write"},
+	"synod serve":         {"start", "daemon"},
+	"synod status":        {"health", "info"},
+}
+
+// addSynonyms makes c and the commands below it the suggestions for their synonyms.
+func addSynonyms(c *cobra.Command) {
+	c.SuggestFor = append(c.SuggestFor, synonyms[c.CommandPath()]...)
+	for _, below := range c.Commands() {
+		addSynonyms(below)
+	}
 }
 
 // addGroup adds commands that the help lists together under a heading.

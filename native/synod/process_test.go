@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -34,6 +32,7 @@ const runAsSynodEnv = "TEST_AS_SYNOD"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(runAsSynodEnv) != "" {
+		applyNetworkSettings()
 		main()
 		os.Exit(0)
 	}
@@ -126,10 +125,7 @@ func newProcessCluster(t *testing.T, extra ...string) *processCluster {
 	for i := range c.addrs {
 		p := &c.addrs[i]
 		for _, address := range [...]*string{&p.client, &p.peer, &p.http} {
-			l, err := net.Listen("tcp", net.JoinHostPort(randomLoopback(t), "0"))
-			require.NoError(t, err)
-			*address = l.Addr().String()
-			defer l.Close() // keep all ports open until the end, so that none is picked twice
+			*address = testenv.FreeAddress(t)
 		}
 	}
 	t.Cleanup(func() {
@@ -147,18 +143,6 @@ func newProcessCluster(t *testing.T, extra ...string) *processCluster {
 		}
 	})
 	return c
-}
-
-// randomLoopback returns a random loopback address, if the system has more than one. On 127.0.0.1,
-// another process could take a port before the node listens on it, or while the node is stopped.
-func randomLoopback(t *testing.T) string {
-	own := net.IPv4(127, byte(1+rand.IntN(254)), byte(rand.IntN(256)), byte(1+rand.IntN(254)))
-	l, err := net.Listen("tcp", net.JoinHostPort(own.String(), "0"))
-	if err != nil {
-		return "127.0.0.1"
-	}
-	require.NoError(t, l.Close())
-	return own.String()
 }
 
 func (c *processCluster) dataDir(number int) string {

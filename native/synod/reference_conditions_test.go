@@ -37,7 +37,7 @@ To *replace its disk*, do that, and run %s.
 
 func TestReferenceListsEveryCondition(t *testing.T) {
 	// Many remedies include these steps, which the page gives only once.
-	replaceDisk := strings.TrimPrefix(health.Diverged.New().Do, "stop it, ")
+	replaceDisk := strings.TrimPrefix(health.LostRecords.New().Do, "stop it, ")
 	startEmpty, command, found := strings.Cut(replaceDisk, ", and run ")
 	require.True(t, found, replaceDisk)
 	shorten := strings.NewReplacer(replaceDisk, "*replace its disk*",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -75,6 +76,7 @@ func recordCluster(t *testing.T) (files []string) {
 // which was killed and restarted from its log. Each replay must be deterministic, and must make the
 // progress that the node made (B-32).
 func TestReplayOfARecordedRunIsDeterministic(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	files := recordCluster(t)
 	seen := map[string]bool{}

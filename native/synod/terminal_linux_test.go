@@ -77,6 +77,7 @@ func requireTidyProgress(t *testing.T, printed string) {
 }
 
 func TestLibraryIsGroupedByTopicOnATerminal(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	require.Equal(t, outputOf(t, "", "library", "--topics"), onTerminal(t, "", "library"))
 	require.Equal(t, outputOf(t, "", "library", "--json"), onTerminal(t, "", "library", "--json"))

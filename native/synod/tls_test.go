@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/certs/certstest"
@@ -90,6 +91,7 @@ func (c *tlsCluster) tryConnect(cfg *tls.Config) error {
 }
 
 func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newTLSCluster(t)
 	_, log, code := run(t, append(c.arguments(3), c.tlsFlags("node-2")...)...)

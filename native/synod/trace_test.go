@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/synod/internal/lab"
@@ -84,6 +85,7 @@ func runTrace(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, 
 }
 
 func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newProcessCluster(t)
 	var apart atomic.Int32

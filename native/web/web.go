@@ -1,4 +1,4 @@
-// Package web is for users who add the web UI, health checks and metrics to an embedded node. It
+// Package web lets you add the web page, health checks and metrics to an embedded node. It
 // implements a node's HTTP listener, which serves the page with a live view of the cluster, and the
 // endpoints for operators and their tools.
 //

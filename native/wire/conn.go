@@ -72,7 +72,7 @@ type Conn struct {
 	rawReader *rawFrameReader // set only on the accepting end, and may be nil even there
 	readLimit int             // maximum size of an incoming message
 	sendMu    sync.Mutex      // held while a message is written; pings may interleave
-	socket    *watchedSocket  // set only by dialRoutes
+	socket    *watchedSocket  // set only by routeDialer
 	contact   *lastContact
 	ctx       context.Context
 	cancel    context.CancelFunc

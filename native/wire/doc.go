@@ -49,6 +49,7 @@
 //     detects a frozen process, and a fault behind a proxy. A data connection may miss its pings
 //     while there is other evidence that its peer is alive.
 //   - While a dial hangs, new attempts go to all addresses of the peer four times a second.
+//   - The lookup of a name may take 30 s. It outlasts its dial, and the next dial uses its answer.
 //   - If a peer's host name leads nowhere, the dialer tries the IP addresses at which it or another
 //     node last saw that peer. The certificate and the handshake are checked as usual. Without TLS,
 //     the node there must first show that it already belongs to this cluster (see guess.go).

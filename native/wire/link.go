@@ -225,11 +225,11 @@ func (l *outboundLink) markUp(hello Hello, url string) (ended func()) {
 // the connection or the error belongs to.
 func (l *outboundLink) dial(first route, extra func() []route) (*Conn, route, error) {
 	t := l.peer.manager
+	// Waiting for the end of a slow lookup would delay the next attempt over the other routes.
+	rd := routeDialer{names: &t.names, lookupWait: t.cfg.Timeout, timeout: t.cfg.Timeout}
+	opt := DialOptions{TLS: t.cfg.TLS, PlainToo: t.cfg.PlainToo, ReadLimit: maxHelloBytes}
 	open := func(first route, extra func() []route) (*Conn, route, error) {
-		ctx, cancel := context.WithTimeout(l.peer.ctx, t.cfg.Timeout)
-		defer cancel()
-		return dialRoutes(ctx, first, extra, DialOptions{TLS: t.cfg.TLS, PlainToo: t.cfg.PlainToo,
-			ReadLimit: maxHelloBytes}, t.subprotocols)
+		return rd.dial(l.peer.ctx, first, extra, opt, t.subprotocols)
 	}
 	c, chosen, err := open(first, extra)
 	// A name or a certificate vouches for the other end, but a remembered IP address does not.

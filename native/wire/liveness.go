@@ -50,7 +50,9 @@ func (s *watchedSocket) watch(wasStalled bool) {
 // deliver when the network returns.
 func (s *watchedSocket) abort(why error) {
 	s.abortReason.CompareAndSwap(nil, &why)
-	_, _ = s.SetLinger(0), s.Close() // both fail only if it is closed already
+	// Both calls fail only if the socket is closed already.
+	_ = s.SetLinger(0)
+	_ = s.Close()
 }
 
 // explain replaces the error that ended the connection by the reason for abort, if there is one.

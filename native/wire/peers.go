@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/lookup"
 )
 
 const (
@@ -126,6 +128,7 @@ type Peers struct {
 	cancel        context.CancelFunc
 	goroutines    sync.WaitGroup
 	counters      connCounters
+	names         lookup.Names
 	byNodeID      [256]atomic.Pointer[peer] // indexed by node number, so that Send needs no lock
 	// subprotocols is normally the package's list. Tests replace it to imitate an older node.
 	subprotocols []string

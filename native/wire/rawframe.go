@@ -84,7 +84,10 @@ func (r *rawFrameReader) peekHeader() (header []byte, length uint64, err error) 
 	if header, err = r.buffered.Peek(2); err != nil {
 		return nil, 0, err
 	}
-	length, more, key := uint64(header[1]&^frameMaskBit), 0, 0
+
+	length = uint64(header[1] &^ frameMaskBit)
+	more := 0
+	key := 0
 	switch length {
 	case payloadLen16Marker:
 		length = 0

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"net/url"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/lookup"
 )
 
 const (
@@ -26,8 +28,9 @@ type route struct {
 	ip netip.Addr
 }
 
-// connect opens a TCP connection.
-func (r route) connect(ctx context.Context) (net.Conn, error) {
+// connect opens a TCP connection. The timeout does not include the time that resolve takes.
+func (r route) connect(ctx context.Context, resolve lookup.Resolver,
+	timeout time.Duration) (net.Conn, error) {
 	u, err := url.Parse(r.url)
 	if err != nil {
 		return nil, err
@@ -40,11 +43,7 @@ func (r route) connect(ctx context.Context) (net.Conn, error) {
 	if u.Scheme == "wss" || u.Scheme == "https" {
 		defaultPort = "443"
 	}
-	// A shared resolver would make this attempt wait for an earlier lookup whose packet was lost.
-	shared := net.DefaultResolver
-	d := net.Dialer{Resolver: &net.Resolver{PreferGo: shared.PreferGo,
-		StrictErrors: shared.StrictErrors, Dial: shared.Dial}}
-	return d.DialContext(ctx, "tcp", net.JoinHostPort(host, cmp.Or(u.Port(), defaultPort)))
+	return lookup.Dial(ctx, resolve, net.JoinHostPort(host, cmp.Or(u.Port(), defaultPort)), timeout)
 }
 
 // hasHostName reports whether a URL names its host, rather than giving its IP address.
@@ -57,11 +56,14 @@ func hasHostName(address string) bool {
 	return err != nil
 }
 
+// A connectFunc makes one attempt to open a TCP connection.
+type connectFunc func(route, context.Context) (net.Conn, error)
+
 // connectAny connects over the route first. The kernel repeats a lost request ever more rarely, and
 // the node may have moved, so while that attempt hangs, connectAny keeps making new ones over the
 // routes that extra returns. It returns the earliest connection, or the error of the first attempt.
 func connectAny(ctx context.Context, first route, extra func() []route,
-	connect func(route, context.Context) (net.Conn, error)) (net.Conn, route, error) {
+	connectFirst, connectExtra connectFunc) (net.Conn, route, error) {
 	type result struct {
 		conn  net.Conn
 		route route
@@ -85,7 +87,7 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 	}
 
 	go func() {
-		c, err := connect(first, ctx)
+		c, err := connectFirst(first, ctx)
 		report(result{c, first, err})
 	}()
 
@@ -100,7 +102,7 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 			go func() {
 				ctx, cancel := context.WithTimeout(ctx, extraDialTimeout)
 				defer cancel()
-				if c, err := connect(r, ctx); err == nil {
+				if c, err := connectExtra(r, ctx); err == nil {
 					report(result{c, r, nil})
 				}
 			}()
@@ -108,27 +110,57 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 	}
 }
 
-// dialRoutes opens a long-lived WebSocket connection as described at connectAny, and watches its
+// A routeDialer opens the connections to peers or to a witness.
+type routeDialer struct {
+	names *lookup.Names
+	// lookupWait is how long a dial waits for a lookup, which may go on for the next dial.
+	lookupWait time.Duration
+	// timeout limits the TCP connection, and then the handshakes of TLS and WebSocket.
+	timeout time.Duration
+}
+
+func (rd routeDialer) connectFirst(r route, ctx context.Context) (net.Conn, error) {
+	resolve := func(ctx context.Context, host string) ([]string, error) {
+		ctx, cancel := context.WithTimeout(ctx, rd.lookupWait)
+		defer cancel()
+		return rd.names.Resolve(ctx, host)
+	}
+	return r.connect(ctx, resolve, rd.timeout)
+}
+
+// connectExtra makes a lookup of its own, because a cut may have swallowed that of connectFirst.
+func (rd routeDialer) connectExtra(r route, ctx context.Context) (net.Conn, error) {
+	return r.connect(ctx, lookup.Fresh, rd.timeout)
+}
+
+// dial opens a long-lived WebSocket connection as described at connectAny, and watches its
 // socket. It also returns the route that the connection or the error belongs to.
-func dialRoutes(ctx context.Context, first route, extra func() []route, opt DialOptions,
+func (rd routeDialer) dial(ctx context.Context, first route, extra func() []route, opt DialOptions,
 	protocols []string) (*Conn, route, error) {
-	tcp, chosen, err := connectAny(ctx, first, extra, route.connect)
+	tcp, chosen, err := connectAny(ctx, first, extra, rd.connectFirst, rd.connectExtra)
 	if err != nil {
 		return nil, chosen, fmt.Errorf("wire: %w", err)
 	}
+
+	ctx, cancel := context.WithTimeout(ctx, rd.timeout)
+	defer cancel()
 	var socket *watchedSocket
-	d := dialer{opt: opt, connect: func(ctx context.Context) (c net.Conn, err error) {
-		c = tcp
-		// The dialer needs a second connection only if it falls back to plaintext.
-		if socket != nil {
-			if c, err = chosen.connect(ctx); err != nil {
-				return nil, err
+	d := dialer{
+		opt: opt,
+		connect: func(ctx context.Context) (c net.Conn, err error) {
+			c = tcp
+			// The dialer needs a second connection only if it falls back to plaintext.
+			if socket != nil {
+				c, err = new(net.Dialer).DialContext(ctx, "tcp", tcp.RemoteAddr().String())
+				if err != nil {
+					return nil, err
+				}
 			}
-		}
-		socket = &watchedSocket{TCPConn: c.(*net.TCPConn)}
-		socket.watch(false)
-		return c, nil
-	}}
+			socket = &watchedSocket{TCPConn: c.(*net.TCPConn)}
+			socket.watch(false)
+			return c, nil
+		},
+	}
 	c, err := d.dial(ctx, chosen.url, protocols)
 	if err != nil {
 		_ = tcp.Close() // the dialer may not have taken it

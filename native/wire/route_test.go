@@ -8,6 +8,7 @@ import (
 	"log"
 	"net"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/lookup/lookuptest"
 	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
@@ -23,14 +25,14 @@ func TestHangingDialNoticesTheEndOfACut(t *testing.T) {
 	for _, first := range []route{stale, moved} {
 		virtualtime.Test(t, func(t *testing.T) {
 			end := time.Now().Add(3100 * time.Millisecond)
+			connect := func(r route, ctx context.Context) (net.Conn, error) {
+				if r == stale || time.Now().Before(end) {
+					<-ctx.Done()
+				}
+				return nil, ctx.Err()
+			}
 			_, chosen, err := connectAny(t.Context(), first,
-				func() []route { return []route{stale, moved} },
-				func(r route, ctx context.Context) (net.Conn, error) {
-					if r == stale || time.Now().Before(end) {
-						<-ctx.Done()
-					}
-					return nil, ctx.Err()
-				})
+				func() []route { return []route{stale, moved} }, connect, connect)
 			require.NoError(t, err)
 			require.Equal(t, moved, chosen)
 			require.Less(t, time.Since(end), extraDialInterval)
@@ -40,16 +42,39 @@ func TestHangingDialNoticesTheEndOfACut(t *testing.T) {
 
 func TestDialWaitsForADistantPeer(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
+		connect := func(_ route, ctx context.Context) (net.Conn, error) {
+			select {
+			case <-ctx.Done():
+			case <-time.After(3 * extraDialTimeout):
+			}
+			return nil, ctx.Err()
+		}
 		_, _, err := connectAny(t.Context(), route{}, func() []route { return []route{{}} },
-			func(_ route, ctx context.Context) (net.Conn, error) {
-				select {
-				case <-ctx.Done():
-				case <-time.After(3 * extraDialTimeout):
-				}
-				return nil, ctx.Err()
-			})
+			connect, connect)
 		require.NoError(t, err)
 	})
+}
+
+// slowLookup is how long the lookup of a name in the domain "test" takes.
+const slowLookup = extraDialTimeout + 500*time.Millisecond
+
+// A lookup can outlive the test that began it, so no test may replace the resolver.
+func init() { net.DefaultResolver = lookuptest.Resolver(slowLookup) }
+
+func TestLookupThatOutlastsTheTimeoutOnlyDelaysAConnection(t *testing.T) {
+	t.Parallel()
+	const timeout = slowLookup - extraDialTimeout
+	withName := func(url string) string { return strings.Replace(url, "127.0.0.1", "peer.test", 1) }
+
+	dialer := newNode(t, 1, func(_ *Hello, c *Config) { c.Timeout = timeout })
+	require.NoError(t, dialer.Connect(2, withName(newNode(t, 2, nil).url())))
+	waitUntil(t, "connection", func() bool { return dialer.isUp(2) })
+
+	config := fakeWitness(t, func(*Conn) {}).cfg
+	config.URL = withName(config.URL)
+	config.Timeout = extraDialTimeout
+	_, err := NewWitness(config).Probe(t.Context())
+	require.NoError(t, err)
 }
 
 // newMovedNode returns a node, and a URL whose host name no longer leads to it. Another node of the

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/lookup"
 )
 
 const (
@@ -42,7 +44,8 @@ type WitnessConfig struct {
 	// Receive is called with the messages of each response, and the ID of the witness's storage. It
 	// must not retain messages. Calls are never concurrent.
 	Receive func(disk [16]byte, messages []byte)
-	// Timeout limits an attempt to connect. The default is DefaultTimeout.
+	// Timeout limits each step of an attempt to connect, except the lookup of a name. The default
+	// is DefaultTimeout.
 	Timeout time.Duration
 }
 
@@ -53,6 +56,7 @@ type Witness struct {
 	cfg        WitnessConfig
 	throughput throughputMeter // measures the data connection
 	receiveMu  sync.Mutex
+	names      lookup.Names
 
 	mu        sync.Mutex // guards both queues and their state
 	sendLanes [2]witnessRequestQueue
@@ -128,7 +132,8 @@ func (w *Witness) enqueue(lane Lane, msg []byte) {
 		l.queuedBytes += 1 + len(w.cfg.Head)
 	}
 	last := &l.requests[len(l.requests)-1]
-	*last, l.queuedBytes = append(*last, msg...), l.queuedBytes+len(msg)
+	*last = append(*last, msg...)
+	l.queuedBytes += len(msg)
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -200,14 +205,17 @@ func (w *Witness) connect(ctx context.Context) (c *Conn, disk [16]byte, err erro
 	if err != nil {
 		return nil, disk, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.Timeout, DefaultTimeout))
-	defer cancel()
+	timeout := cmp.Or(w.cfg.Timeout, DefaultTimeout)
+	rd := routeDialer{names: &w.names, lookupWait: lookup.Timeout, timeout: timeout}
 	only := route{url: w.cfg.URL}
-	c, _, err = dialRoutes(ctx, only, func() []route { return []route{only} },
+	c, _, err = rd.dial(ctx, only, func() []route { return []route{only} },
 		DialOptions{ReadLimit: DefaultMaxMessageBytes, Bearer: secret, TLS: w.cfg.TLS}, nil)
 	if err != nil {
 		return nil, disk, err
 	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	defer context.AfterFunc(ctx, c.Cut)()
 	if err = c.Write(w.newRequest(), false); err == nil {
 		disk, _, err = readWitnessResponse(c)

@@ -6,8 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -53,7 +51,8 @@ func newCluster(t testing.TB, size int) *cluster {
 		require.NoError(t, err, "%s", out)
 	}
 	for range size {
-		c.peers, c.http = append(c.peers, freeAddress(t)), append(c.http, freeAddress(t))
+		c.peers = append(c.peers, testenv.FreeAddress(t))
+		c.http = append(c.http, testenv.FreeAddress(t))
 	}
 	t.Cleanup(func() {
 		for node := range c.running {
@@ -65,18 +64,6 @@ func newCluster(t testing.TB, size int) *cluster {
 		}
 	})
 	return c
-}
-
-// freeAddress uses a loopback address of its own where the system has several, because another
-// test may take a port of 127.0.0.1 while a node is down.
-func freeAddress(t testing.TB) string {
-	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.1:0", 1+rand.IntN(254), rand.IntN(256)))
-	if err != nil {
-		l, err = net.Listen("tcp", "127.0.0.1:0")
-	}
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (c *cluster) dataDir(node int) string { return filepath.Join(c.dir, fmt.Sprint("data", node)) }

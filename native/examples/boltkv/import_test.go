@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/rsm"
 )
 
@@ -77,7 +78,7 @@ func importDatabase(t *testing.T, dir string, config rsm.Config) {
 func newConfigs(t *testing.T) (all []rsm.Config) {
 	peers := map[int]string{}
 	for node := 1; node <= 3; node++ {
-		peers[node] = freeAddress(t)
+		peers[node] = testenv.FreeAddress(t)
 		all = append(all, rsm.Config{Dir: t.TempDir(), Node: node, Peers: peers})
 	}
 	return all

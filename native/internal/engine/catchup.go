@@ -62,8 +62,8 @@ func (b *catchUpBuffer) add(m *paxos.Message, encoded []byte) {
 	if !follows {
 		return
 	}
-	b.messages, b.bytes = append(b.messages, catchUpMessage{bytes.Clone(encoded), m.Span.Hi}),
-		b.bytes+len(encoded)
+	b.messages = append(b.messages, catchUpMessage{bytes.Clone(encoded), m.Span.Hi})
+	b.bytes += len(encoded)
 }
 
 // deliverToReplica gives the replica as many of the buffered entries as it has space for.
@@ -76,8 +76,10 @@ func (b *catchUpBuffer) deliverToReplica(now paxos.Time) {
 		again := b.replica.Receive(now, &m)
 		b.drainReplica()
 		if !again {
-			b.messages[0], b.messages = catchUpMessage{}, b.messages[1:]
-			b.bytes, b.progressAtLastTry = b.bytes-len(first.encoded), unknownReplicaProgress
+			b.messages[0] = catchUpMessage{}
+			b.messages = b.messages[1:]
+			b.bytes -= len(first.encoded)
+			b.progressAtLastTry = unknownReplicaProgress
 		}
 	}
 }

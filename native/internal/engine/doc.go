@@ -285,8 +285,9 @@
 //
 // If a majority of the voters agrees, the cluster continues. The node that differs answers its
 // clients with ErrAstray until its state matches a majority's again, even if it or its peers
-// restart meanwhile. The machine is asked to raise an alarm only if all voters have been compared
-// and no majority agrees.
+// restart meanwhile. It need not reach the whole majority, because it believes the matches of a
+// peer that has seen the difference. The machine is asked to raise an alarm only if all voters have
+// been compared and no majority agrees.
 //
 // A node that knows that its state differs from a peer's sends no snapshots, unless a majority
 // shares that state.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/apply"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
@@ -59,7 +60,7 @@ type memberRemovalTracker struct {
 	selfExcluded atomic.Bool // this node has been removed; safe for any goroutine
 }
 
-// removalsFileContent is the content of storage.RemovalsFile, in JSON.
+// removalsFileContent is the content of datafile.Removals, in JSON.
 type removalsFileContent struct {
 	Version int              `json:"version"`
 	Pending []member.Removal `json:"pending,omitempty"` // not in the log yet
@@ -85,9 +86,9 @@ func (t *memberRemovalTracker) removedNodes() (set paxos.NodeSet) {
 // onProposalDone notes that an attempt to record a removal has ended, whether or not it succeeded.
 func (t *memberRemovalTracker) onProposalDone() { t.proposing = false }
 
-// load reads storage.RemovalsFile at startup. It ignores a damaged file.
+// load reads datafile.Removals at startup. It ignores a damaged file.
 func (t *memberRemovalTracker) load() {
-	b, err := t.storage.SideFiles.Load(storage.RemovalsFile)
+	b, err := t.storage.SideFiles.Load(datafile.Removals)
 	if err != nil {
 		return
 	}
@@ -107,7 +108,7 @@ func (t *memberRemovalTracker) save() {
 		kept.Sum = storage.Checksum(kept)
 		b, _ = json.Marshal(kept) // numbers and strings can always be encoded
 	}
-	t.storage.SideFiles.Set(storage.RemovalsFile, b)
+	t.storage.SideFiles.Set(datafile.Removals, b)
 }
 
 // onNewConfiguration handles a new configuration, and remembers the voters that it removed.

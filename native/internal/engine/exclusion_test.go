@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/peer"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // newMemberRemovals returns the component as it is after a start, and the removals that it has
@@ -99,10 +99,10 @@ func TestPendingMemberRemovalSurvivesARestartUnlessItsFileIsDamaged(t *testing.T
 	k, _ = f.newMemberRemovals()
 	require.Equal(t, []member.Removal{removalOf(4)}, k.Pending)
 
-	b, err := f.storage.Log.ReadFile(storage.RemovalsFile)
+	b, err := f.storage.Log.ReadFile(datafile.Removals)
 	require.NoError(t, err)
 	b = bytes.Replace(b, []byte(`"node":4`), []byte(`"node":5`), 1)
-	require.NoError(t, f.storage.Log.WriteFile(storage.RemovalsFile, b))
+	require.NoError(t, f.storage.Log.WriteFile(datafile.Removals, b))
 	k, _ = f.newMemberRemovals()
 	require.Empty(t, k.Pending)
 }

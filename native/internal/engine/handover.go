@@ -72,19 +72,42 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 	}
 
 	members := r.Members()
+	newest := r.Era().Members
+	leaving := members.Voters() &^ newest.Voters()
+	v.Unfit = l.hashChecker.Disputed() | l.statusReporter.UnfitPeers() | leaving
+	v.Voters = members.Voters() &^ members.Witnesses()
+	v.Prepare = members.Prepare()
+	v.Accept = members.Accept()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
 		prefix, heard := r.Heard(id)
+		if heard && members.Disk(id) == l.peers.DiskOf(id) {
+			v.Heard = v.Heard.With(id)
+		}
 		if !heard || !all[i].Up || members.Disk(id) != paxos.DiskID(all[i].Hello.Disk) {
 			continue
 		}
-		v.Candidates, v.Prefixes[id] = v.Candidates.With(id), prefix
-		if all[i].RTT <= l.cfg.Election/2 {
+		v.Candidates = v.Candidates.With(id)
+		v.Prefixes[id] = prefix
+		if all[i].RTT <= l.cfg.MaxGoodRoundTrip() {
 			v.Reaches = v.Reaches.With(id)
 		}
 	}
 	if l.peers.WitnessCondition().Name == "" {
 		v.Reaches |= members.Witnesses()
 	}
+	v.SentBytes, v.ShortestRoundTrip = summarizeTraffic(all)
 	return v
+}
+
+func summarizeTraffic(all []wire.PeerStatus) (sentBytes uint64, shortestRoundTrip paxos.Time) {
+	for i := range all {
+		sentBytes += all[i].Stats.Bytes
+		roundTrip := paxos.Time(all[i].RTT)
+		isMeasured := all[i].Up && roundTrip > 0
+		if isMeasured && (shortestRoundTrip == 0 || roundTrip < shortestRoundTrip) {
+			shortestRoundTrip = roundTrip
+		}
+	}
+	return sentBytes, shortestRoundTrip
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/request"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // Keep makes this node serve regardless of rivals, now and after any restart. The caller names the
@@ -38,6 +38,7 @@ func (n *Node) Keep(ctx context.Context, id paxos.NodeID) error {
 			return err
 		}
 	}
-	return fmt.Errorf("the node has not been able to remove its file %s, and keeps trying: "+
-		"check its disk", storage.ProbationFile)
+
+	return fmt.Errorf("the node has not been able to remove its file %s, and keeps trying: check its disk",
+		datafile.Probation)
 }

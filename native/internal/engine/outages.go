@@ -55,7 +55,9 @@ func (o *leaderOutageTracker) updateLeaderlessTime(leader paxos.NodeID) (ended b
 	}
 	if gap := at - o.leaderSeenAt; gap > o.outageThreshold() {
 		o.downtime += gap
-		o.hasSoftState, ended = false, true // ask the peers again: they may have had no outage
+		// Ask the peers again, because they may have had no outage.
+		o.hasSoftState = false
+		ended = true
 	}
 	o.leaderSeenAt = max(o.leaderSeenAt, at)
 	o.leaderSilent = o.loopTurn.Now-o.leaderSeenAt >

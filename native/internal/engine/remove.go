@@ -20,8 +20,9 @@ func (n *Node) removeMember(ctx context.Context, c member.Change) (paxos.Governe
 	if err := n.callInLoop(ctx, func(call *request.Call) {
 		var err error
 		if n.loop.hashChecker.RemovalFavorsWrongState(c.Node) {
-			err = newMemberChangeError("without node %d, most voters would have a state that was "+
-				"found to be wrong: replace their disks first", c.Node)
+			err = newMemberChangeError(
+				"without node %d, most voters would have a state that was found to be wrong: replace their disks first, and keep the old directories",
+				c.Node)
 		}
 		call.Answer(nil, err)
 	}); err != nil {

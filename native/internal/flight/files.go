@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A Track is one of the two recorded streams: events or inputs.
@@ -20,11 +22,11 @@ const (
 )
 
 func (t Track) fileName(number uint64) string {
-	return fmt.Sprintf("flight-%010d.%s", number, [...]string{"events", "inputs"}[t])
+	return fmt.Sprintf(datafile.FlightPrefix+"%010d.%s", number, [...]string{"events", "inputs"}[t])
 }
 
 func parseFileName(name string) (t Track, number uint64, ok bool) {
-	digits, kind, _ := strings.Cut(strings.TrimPrefix(name, "flight-"), ".")
+	digits, kind, _ := strings.Cut(strings.TrimPrefix(name, datafile.FlightPrefix), ".")
 	if kind == "inputs" {
 		t = Inputs
 	}

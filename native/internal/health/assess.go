@@ -52,6 +52,9 @@ func (c *Cluster) Assess() Assessment {
 
 		for _, found := range c.conditionsOf(m, running.Has(m.Node)) {
 			found = found.At(m.Node, c.Leader != 0)
+			if found.Name == NodeDown {
+				found.What += c.explainFailedLookups(m.Node)
+			}
 			if found.Name.kind().Scope != OfCluster {
 				found.Node = found.subject(m.Node)
 			}
@@ -60,6 +63,7 @@ func (c *Cluster) Assess() Assessment {
 	}
 
 	all.Add(c.BrokenLinks()...)
+	all.Add(c.slowLinks()...)
 	slices.SortStableFunc(all, func(a, b Condition) int { return cmp.Compare(a.rank(), b.rank()) })
 
 	var causes Set
@@ -101,6 +105,16 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 	}
 
 	for _, own := range m.report().Conditions {
+		// The node has chosen its remedy by its own view, but another node may know a leader.
+		if k := own.Name.kind(); k.WithoutLeader != "" && own.Do == k.WithoutLeader {
+			own.Do = k.Do
+		}
+		if (own.Name == NoLeader || own.Name == LeaderUnreachable) && m.refuses(c.Leader) {
+			s.Add(own.Name.Saying("it refuses the leader, node %d, so it serves no clients",
+				c.Leader).Advising("follow the advice for node %d", c.Leader))
+			continue
+		}
+
 		switch own.Name {
 		case LinkBroken: // the observer may know more about links than this node
 		case NoLeader:
@@ -122,6 +136,22 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 	// A node that has not reached its cluster cannot get the vote yet.
 	s.AddIf(m.OtherDisk && m.Doubt == "" && !s.Fails(Votes), NewDisk)
 	return s
+}
+
+// explainFailedLookups returns a clause that names the nodes that cannot look up a member, or "".
+func (c *Cluster) explainFailedLookups(id paxos.NodeID) string {
+	failing := c.nodes(func(m *Member) bool { return m.report().Links.Unresolved.Has(id) })
+	if failing == 0 {
+		return ""
+	}
+	return ", and " + nodesText(failing) + " cannot look up its name"
+}
+
+// refuses reports whether the member refuses a peer that has lost records.
+func (m *Member) refuses(peer paxos.NodeID) bool {
+	return peer != 0 && slices.ContainsFunc(m.report().Conditions, func(c Condition) bool {
+		return c.Name == LostRecords && c.Node == peer
+	})
 }
 
 // explainNearlyFull turns a member's warning into a note if another voter will compact in time. A

@@ -17,6 +17,8 @@ type Links struct {
 	// Connected holds the peers that it can send to, and Unreached those that it long could not.
 	Connected paxos.NodeSet `json:"connected"`
 	Unreached paxos.NodeSet `json:"unreached"`
+	// Unresolved holds the peers whose names it has failed to look up. Peers do not relay it.
+	Unresolved paxos.NodeSet `json:"unresolved,omitempty"`
 	// Fresh is true if the node has only just started or resumed, so its peers may still miss it.
 	Fresh bool `json:"fresh,omitempty"`
 }
@@ -26,6 +28,15 @@ type Report struct {
 	Node       paxos.NodeID `json:"node"`
 	Conditions Set          `json:"conditions,omitempty"`
 	Links      Links        `json:"links"`
+	// SlowLinks are not among the conditions, because the command of release 0.8 counts a node as
+	// failed if it reports an unknown one. Peers do not relay them.
+	SlowLinks []SlowLink `json:"slow_links,omitempty"`
+}
+
+// A SlowLink is a link over which a node's pings take more than half an election timeout.
+type SlowLink struct {
+	To          paxos.NodeID `json:"to"`
+	RoundTripMS int64        `json:"round_trip_ms"`
 }
 
 // ReportOf returns a node's report from a list, or nil.
@@ -120,8 +131,14 @@ func (c *Cluster) BrokenLinks() (broken Set) {
 
 			if from.report().Links.Unreached.Has(to.Node) ||
 				to.report().Links.Silent.Has(from.Node) {
-				link := LinkBroken.Saying("the link from node %d to node %d is broken, although "+
-					"both are running", from.Node, to.Node)
+				link := LinkBroken.Saying(
+					"the link from node %d to node %d is broken, although both are running",
+					from.Node, to.Node)
+				if from.report().Links.Unresolved.Has(to.Node) {
+					link = LinkBroken.Saying("node %d cannot look up the name of node %d",
+						from.Node, to.Node).Advising("check that name, and the name servers (DNS) of node %d",
+						from.Node)
+				}
 				link.From, link.To = from.Node, to.Node
 				broken.Add(link)
 			}
@@ -129,6 +146,34 @@ func (c *Cluster) BrokenLinks() (broken Set) {
 	}
 
 	return broken
+}
+
+// slowLinks returns a note for each pair of nodes with a slow link, whichever end reports it.
+func (c *Cluster) slowLinks() (slow Set) {
+	for i := range c.Members {
+		for j := range i {
+			from, to := &c.Members[j], &c.Members[i]
+			roundTrip := max(from.slowRoundTripMS(to.Node), to.slowRoundTripMS(from.Node))
+			if roundTrip == 0 || (!from.Voter && !to.Voter) { // learners do not need each other
+				continue
+			}
+			link := LinkSlow.Saying("the link between nodes %d and %d is slow: a round trip takes %d ms",
+				from.Node, to.Node, roundTrip)
+			link.From, link.To = from.Node, to.Node
+			slow.Add(link)
+		}
+	}
+	return slow
+}
+
+// slowRoundTripMS returns the round-trip time to a peer if the member calls that link slow, or 0.
+func (m *Member) slowRoundTripMS(to paxos.NodeID) int64 {
+	for _, link := range m.report().SlowLinks {
+		if link.To == to {
+			return link.RoundTripMS
+		}
+	}
+	return 0
 }
 
 // nodesText formats a set as "node 1" or "nodes 1, 2".

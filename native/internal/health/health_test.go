@@ -60,6 +60,15 @@ func cut(from, to paxos.NodeID) change {
 	}
 }
 
+func unresolved(from paxos.NodeID, peers ...paxos.NodeID) change {
+	return func(c *Cluster) {
+		links := &c.member(from).Report.Links
+		for _, id := range peers {
+			links.Unresolved = links.Unresolved.With(id)
+		}
+	}
+}
+
 func unknown(id paxos.NodeID) change {
 	return func(c *Cluster) { c.member(id).Answered, c.member(id).Report = false, nil }
 }
@@ -135,16 +144,25 @@ func TestAssessmentNamesCausesWithPossibleRemedies(t *testing.T) {
 		*Cluster
 		says, avoids string
 	}{
-		"node_down":   {newCluster(3, down(3)), "--join", "link"},
+		"node_down":   {newCluster(3, down(3)), "start it", "--join"},
 		"link_broken": {newCluster(3, cut(3, 2)), "from node 3 to node 2", "down"},
 		"no_leader node_down node_down": {newCluster(3, noLeader, has(1, NoLeader), down(2),
 			down(3)), "bring back at least 1 of nodes 2, 3", "member replace"},
 		"no_leader new_disk disk_returned": {newCluster(3, noLeader, wiped(2), wiped(3),
 			has(2, NotReady), has(3, DiskReturned)), "--survivor", "member replace"},
+		"link_broken link_broken": {newCluster(3, cut(3, 1), cut(3, 2), unresolved(3, 1, 2)),
+			"node 3 cannot look up the name of node 2", "firewall"},
+		"node_down node_down": {newCluster(5, down(4), down(5), unresolved(1, 4)),
+			"node 1 cannot look up its name", "link"},
 		"no_leader": {newCluster(3, noLeader), "enough voters", "start"},
 		"lost_records": {newCluster(3, cut(1, 3), has(3, NoLeader),
 			says(1, LostRecords.New().About(3)), says(2, LostRecords.New().About(3))),
 			"member replace 3", "network"},
+		// Node 2 knows no leader, because it refuses the one that the others follow.
+		"no_leader lost_records": {newCluster(3, cut(1, 2), cut(2, 1), has(2, NoLeader),
+			says(2, LostRecords.New().About(1).At(2, false))), "member replace 1", "links"},
+		"leader_unreachable lost_records": {newCluster(3, has(2, LeaderUnreachable),
+			says(2, LostRecords.New().About(1).At(2, false))), "member replace 1", "network"},
 		"majority_lost_records": {newCluster(3, has(1, MajorityLostRecords),
 			says(1, LostRecords.New().About(3))), "--survivor", "member replace"},
 	} {
@@ -156,6 +174,42 @@ func TestAssessmentNamesCausesWithPossibleRemedies(t *testing.T) {
 		require.Equal(t, want, strings.Join(names, " "))
 		require.Contains(t, fmt.Sprint(problems), c.says)
 		require.NotContains(t, fmt.Sprint(problems), c.avoids)
+	}
+}
+
+func TestSlowLinkIsOneNoteAndChangesNoVerdict(t *testing.T) {
+	slow := func(from, to paxos.NodeID, ms int64) change {
+		return func(c *Cluster) {
+			r := c.member(from).Report
+			r.SlowLinks = append(r.SlowLinks, SlowLink{To: to, RoundTripMS: ms})
+		}
+	}
+	c := newCluster(3, slow(1, 2, 810), slow(2, 1, 790), slow(3, 1, 620))
+	found := c.Assess()
+	require.True(t, found.Healthy)
+	require.Equal(t, 1, found.Survives)
+	require.NoError(t, c.CanStop(2))
+	require.Len(t, found.Notes, 2)
+	for i, roundTrip := range []string{"810 ms", "620 ms"} {
+		note := found.Notes[i]
+		require.Equal(t, LinkSlow, note.Name)
+		require.Equal(t, []paxos.NodeID{1, paxos.NodeID(i + 2)}, []paxos.NodeID{note.From, note.To})
+		require.Contains(t, note.What, roundTrip)
+	}
+}
+
+func TestRemedyDependsOnTheLeaderThatTheAssessmentShows(t *testing.T) {
+	for _, k := range Table {
+		if k.WithoutLeader == "" {
+			continue
+		}
+		for _, reporterKnowsLeader := range []bool{false, true} {
+			report := says(2, k.Name.New().At(2, reporterKnowsLeader))
+			problems := newCluster(3, report).Assess().Problems
+			require.Equal(t, k.Name.New().At(2, true).Do, problems[0].Do, k.Name)
+		}
+		problems := newCluster(3, noLeader, says(2, k.Name.New().At(2, false))).Assess().Problems
+		require.Equal(t, k.WithoutLeader, problems[1].Do, k.Name)
 	}
 }
 

@@ -19,7 +19,8 @@ type Kind struct {
 	Fails    Check
 	Passes   bool // it normally ends without an operator
 	What, Do string
-	// WithoutLeader replaces a remedy that needs a leader, while there is none.
+	// WithoutLeader replaces a remedy that needs a leader, while there is none. An assessment
+	// recognizes this text in the reports of other releases too, so avoid changing it.
 	WithoutLeader string
 }
 
@@ -63,8 +64,7 @@ const (
 	startEmpty = "move its data directory away on its machine, start it again (with --join and all nodes in --peers, unless its folder has a record in state/; in package rsm, with Config.Join and Config.Peers)"
 	rejoin     = startEmpty + ", and run `synod member replace NODE` on the administrator's machine"
 	// The majority is not always right, because a reverted disk breaks the protocol's assumptions.
-	replaceWrongState = "stop it, " + rejoin + ". If a peer may have run on an old copy of its " +
-		"disk, keep this node's old directory, which may hold writes that the others lack"
+	replaceWrongState = "stop it, " + rejoin + ". Keep its old directory, because that may hold writes that the others lack"
 	// The usual list of endpoints would name nodes of both clusters.
 	saveWrites  = "save its writes with `synod backup FILE --allow-stale --endpoint ITS_ADDRESS`"
 	changeSides = startEmpty + ", and give it a vote with `synod member add`, or with `synod member replace` if it is listed as a voter"
@@ -146,51 +146,89 @@ var (
 
 // The leader and the network.
 var (
-	NoLeader = define(Kind{Name: "no_leader", Severity: Critical, Fails: noService,
-		What: "no leader is known",
-		Do:   "run `synod status` to see which nodes or links are missing"})
-	LeaderUnreachable = define(Kind{Name: "leader_unreachable", Severity: Critical,
-		Fails: noService | Untroubled,
-		What:  "this node has no working link to the leader, so it serves no clients",
-		Do:    "repair the network between the two nodes"})
-	ReadsFail = define(Kind{Name: "reads_fail", Severity: Critical,
-		Fails: Healthz | Reads | GRPC | Dependable, Passes: true,
-		What: "this node's linearizable reads get no answer, so it sends its clients elsewhere",
-		Do:   "wait; if this lasts, check the load and the links of this node and of the leader"})
-	NodeDown = define(Kind{Name: "node_down", Severity: Critical, Scope: OfAssessment,
-		Fails: Dependable,
-		What:  "down, or cut off from all nodes and from here",
-		Do: "start it, or restart it if it hangs, and check its network; only if its disk is " +
-			"lost, " +
-			rejoin,
-		WithoutLeader: "start it with its data, or restart it if it hangs, and check its " +
-			"network; an empty directory would not help, because no disk gets a vote without a " +
-			"leader"})
-	LinkBroken = define(Kind{Name: "link_broken", Severity: Warning, Scope: OfPeer,
-		What: "the messages of one running node do not reach another",
-		Do: "check the network and the firewall, and that the receiver's --peer-listen matches " +
-			"its address in `synod member list`"})
-	PeerRefused = define(Kind{Name: "peer_refused", Severity: Warning, Scope: OfPeer,
-		Fails: Untroubled,
-		What:  "a connection between two nodes is refused",
-		Do:    "follow the message, or correct the setting or the certificate that it names"})
-	NoAddress = define(Kind{Name: "no_address", Severity: Warning, Scope: OfPeer,
-		Fails: Untroubled,
-		What:  "no address is known",
-		Do:    "add that node to the peer list (--peers or Config.Peers)"})
-	AddressChanged = define(Kind{Name: "address_changed", Severity: Warning, Scope: OfAssessment,
-		What: "it runs at an address that the other nodes have not learned",
-		Do: "run `synod init --move NODE HOST --config FOLDER` with its new client address in " +
-			"each other node's folder, or correct their --peers, and restart them one at a time"})
-	WitnessUnusable = define(Kind{Name: "witness_unusable", Severity: Critical, Scope: OfPeer,
-		Fails: Untroubled,
-		What:  "the witness cannot vote",
-		Do: "start the witness, and check the network, the secret, and its disk or Cloudflare " +
-			"plan"})
-	SingleCopy = define(Kind{Name: "single_copy", Severity: Critical, Fails: Untroubled,
-		What: "acknowledged writes may be on this disk alone: the other machine lacks them, and " +
-			"the witness no longer has them",
-		Do: "bring that machine back, and make backups until then"})
+	NoLeader = define(Kind{
+		Name:     "no_leader",
+		Severity: Critical,
+		Fails:    noService,
+		What:     "no leader is known",
+		Do:       "run `synod status` to see which nodes or links are missing",
+	})
+	LeaderUnreachable = define(Kind{
+		Name:     "leader_unreachable",
+		Severity: Critical,
+		Fails:    noService | Untroubled,
+		What:     "this node has no working link to the leader, so it serves no clients",
+		Do:       "repair the network between the two nodes",
+	})
+	ReadsFail = define(Kind{
+		Name:     "reads_fail",
+		Severity: Critical,
+		Fails:    Healthz | Reads | GRPC | Dependable,
+		Passes:   true,
+		What:     "this node's linearizable reads get no answer, so it sends its clients elsewhere",
+		Do:       "wait; if this lasts, check the load and the links of this node and of the leader",
+	})
+	NodeDown = define(Kind{
+		Name:          "node_down",
+		Severity:      Critical,
+		Scope:         OfAssessment,
+		Fails:         Dependable,
+		What:          "down, or cut off from all nodes and from here",
+		Do:            "start it, or restart it if it hangs, and check its network; only if its disk is lost, see `synod member --help`",
+		WithoutLeader: "start it with its data, or restart it if it hangs, and check its network; an empty directory would not help, because no disk gets a vote without a leader",
+	})
+	LinkBroken = define(Kind{
+		Name:     "link_broken",
+		Severity: Warning,
+		Scope:    OfPeer,
+		What:     "the messages of one running node do not reach another",
+		Do:       "check the network and the firewall, and that the receiver's --peer-listen matches its address in `synod member list`",
+	})
+	LinkSlow = define(Kind{
+		Name:     "link_slow",
+		Severity: Note,
+		Scope:    OfAssessment,
+		What:     "a round trip between two nodes takes more than half an election timeout",
+		Do:       "check the network and the load of both nodes; if they are simply that far apart, raise --election on all nodes",
+	})
+	PeerRefused = define(Kind{
+		Name:     "peer_refused",
+		Severity: Warning,
+		Scope:    OfPeer,
+		Fails:    Untroubled,
+		What:     "a connection between two nodes is refused",
+		Do:       "follow the message, or correct the setting or the certificate that it names",
+	})
+	NoAddress = define(Kind{
+		Name:     "no_address",
+		Severity: Warning,
+		Scope:    OfPeer,
+		Fails:    Untroubled,
+		What:     "no address is known",
+		Do:       "add that node to the peer list (--peers or Config.Peers)",
+	})
+	AddressChanged = define(Kind{
+		Name:     "address_changed",
+		Severity: Warning,
+		Scope:    OfAssessment,
+		What:     "it runs at an address that the other nodes have not learned",
+		Do:       "run `synod init --move NODE HOST --config FOLDER` with its new client address in each other node's folder, or correct their --peers, and restart them one at a time",
+	})
+	WitnessUnusable = define(Kind{
+		Name:     "witness_unusable",
+		Severity: Critical,
+		Scope:    OfPeer,
+		Fails:    Untroubled,
+		What:     "the witness cannot vote",
+		Do:       "start the witness, and check the network, the secret, and its disk or Cloudflare plan",
+	})
+	SingleCopy = define(Kind{
+		Name:     "single_copy",
+		Severity: Critical,
+		Fails:    Untroubled,
+		What:     "acknowledged writes may be on this disk alone: the other machine lacks them, and the witness no longer has them",
+		Do:       "bring that machine back, and make backups until then",
+	})
 )
 
 // Membership.
@@ -438,7 +476,7 @@ var (
 		Severity:      Warning,
 		Scope:         OfPeer,
 		Fails:         Untroubled | Dependable,
-		What:          "a peer's state differs from the majority's, so it serves no clients",
+		What:          "a peer's state differs from the majority's",
 		Do:            replaceWrongState,
 		WithoutLeader: quorumFirst,
 	})

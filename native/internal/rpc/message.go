@@ -100,7 +100,8 @@ func (m *outgoingMessage) setHTTPBody(b []byte) {
 // appendNextBytes appends the next n bytes to dst.
 func (m *outgoingMessage) appendNextBytes(dst []byte, n int) []byte {
 	for m.unsentBytes -= n; n > len(m.currentPart); m.nextPart++ {
-		dst, n = append(dst, m.currentPart...), n-len(m.currentPart)
+		dst = append(dst, m.currentPart...)
+		n -= len(m.currentPart)
 		m.currentPart = m.parts[m.nextPart].ReadOnlyData()
 	}
 	dst = append(dst, m.currentPart[:n]...)

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
@@ -26,23 +27,37 @@ const (
 // A failed read of the log is repeated for each block. With these patterns, only one fails again.
 var failOneBlock = []string{"block0", "block1", "block2", "block3", "block4", "block5", "block6"}
 
+// victimIsLeftAlone is the ending in which nobody restarts the node, unless it asks for that.
+const victimIsLeftAlone = "alone"
+
+var errnoNames = map[syscall.Errno]string{
+	syscall.EIO:    "EIO",
+	syscall.ENOSPC: "ENOSPC",
+	syscall.EACCES: "EACCES",
+	syscall.EMFILE: "EMFILE",
+}
+
 // A CallCase is one run of the enumeration of failed file calls.
 type CallCase struct {
 	Call    memfs.Call // the first call that fails
 	Pattern string
-	Ending  string // victimStopsCleanly or victimLosesPower
+	Ending  string // victimStopsCleanly, victimLosesPower or victimIsLeftAlone
+	Errno   syscall.Errno
 
 	scenario callScenario
 	number   int // of that call among all of the activity's, from 1
+	// repeatsGuard is true if the call checks the file DISK, and an earlier case has made the same
+	// check for another caller.
+	repeatsGuard bool
 }
 
 // Scenario returns the first two parts of the case's name.
 func (c CallCase) Scenario() string { return c.scenario.directory + "/" + c.scenario.activity }
 
-// String returns the name of the case, such as "single/start-killed/9/Open/DISK/once/clean".
+// String returns the name of the case, such as "single/start-killed/9/Open/DISK/once/clean/EIO".
 func (c CallCase) String() string {
-	return fmt.Sprintf("%s/%d/%s/%s/%s/%s", c.Scenario(), c.number, c.Call.Method, c.Call.File,
-		c.Pattern, c.Ending)
+	return fmt.Sprintf("%s/%d/%s/%s/%s/%s/%s", c.Scenario(), c.number, c.Call.Method, c.Call.File,
+		c.Pattern, c.Ending, errnoNames[c.Errno])
 }
 
 // CallCases returns all cases of the scenarios whose names wanted accepts.
@@ -58,14 +73,106 @@ func CallCases(newWriter func(*World) Writer, wanted func(scenario string) bool)
 			return nil, err
 		}
 		for _, c := range calls {
-			for _, c.Pattern = range scenario.patternsFor(c.Call) {
-				for _, c.Ending = range []string{victimStopsCleanly, victimLosesPower} {
-					all = append(all, c)
-				}
-			}
+			all = append(all, c.variants()...)
 		}
 	}
 	return all, nil
+}
+
+// variants returns the cases that begin with the same call as c.
+func (c CallCase) variants() (all []CallCase) {
+	add := func(errno syscall.Errno, pattern, ending string) {
+		variant := c
+		variant.Errno = errno
+		variant.Pattern = pattern
+		variant.Ending = ending
+		all = append(all, variant)
+	}
+	restarts := []string{victimStopsCleanly, victimLosesPower}
+	alone := victimIsLeftAlone
+	if c.scenario.activity == shutdown { // the node has been told to stop
+		alone = victimStopsCleanly
+	}
+
+	// Any other error passes through the check unchanged. This one counts as a lack of space, and
+	// each caller treats that in its own way.
+	if c.repeatsGuard {
+		add(syscall.EACCES, failOnce, alone)
+		return all
+	}
+
+	patterns := c.scenario.patternsFor(c.Call)
+	for _, pattern := range patterns {
+		for _, ending := range restarts {
+			add(syscall.EIO, pattern, ending)
+		}
+	}
+
+	// All combinations would take about three times as long, so the rest are sampled.
+	random := randomFromName(c.String())
+	if alone == victimIsLeftAlone {
+		add(syscall.EIO, Pick(random, patterns...), alone)
+	}
+	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EACCES, syscall.EMFILE} {
+		if !c.Call.CanReturn(errno) {
+			continue
+		}
+		add(errno, Pick(random, patterns...), alone)
+		if slices.Contains(patterns, failFile) {
+			add(errno, failFile, victimLosesPower)
+		}
+	}
+	return all
+}
+
+// A callKind is equal for the cases of which a sample needs only one.
+type callKind struct {
+	errno  syscall.Errno
+	method string // empty unless the error is EIO
+	file   string // "log", "snap", or "" for any other
+	starts bool
+}
+
+func (c CallCase) kind() callKind {
+	k := callKind{errno: c.Errno, starts: strings.HasPrefix(c.scenario.activity, "start")}
+	if c.Errno == syscall.EIO {
+		k.method = c.Call.Method
+	}
+	for _, prefix := range []string{"log", "snap"} {
+		if strings.HasPrefix(c.Call.File, prefix) {
+			k.file = prefix
+		}
+	}
+	return k
+}
+
+// SampleOfCalls chooses one case for each kind of call and file. It takes the case that is most
+// likely to reveal an ignored error: the first such call for the newest file fails, no retry
+// succeeds, and a power cut follows.
+func SampleOfCalls(all []CallCase) (sample []CallCase) {
+	indexByKind := map[callKind]int{}
+	for _, c := range all {
+		pattern := failFile
+		// The summary or a snapshot would make up for the writes that a failed sync has dropped.
+		if c.Call.Method == "Sync" && c.Errno == syscall.EIO {
+			pattern = failKind
+		}
+		if c.Pattern != pattern || c.Ending != victimLosesPower {
+			continue
+		}
+		i, known := indexByKind[c.kind()]
+		if !known {
+			indexByKind[c.kind()] = len(sample)
+			sample = append(sample, c)
+		} else if c.Call.File > sample[i].Call.File { // the names of logs and snapshots count up
+			sample[i] = c
+		}
+	}
+	return sample
+}
+
+func randomFromName(name string) *rand.Rand {
+	return rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(name))), 0))
 }
 
 func (sc callScenario) patternsFor(c memfs.Call) []string {
@@ -87,6 +194,13 @@ type callSite struct {
 	stack, situation string
 }
 
+// withoutCallersOfGuard returns one site for all checks of the file DISK, which precede most
+// changes. It returns any other site unchanged.
+func (at callSite) withoutCallersOfGuard() callSite {
+	at.stack, _, _ = strings.Cut(at.stack, "guardedFS).check")
+	return at
+}
+
 // siteOf returns the site of the call that is being made.
 func (sc callScenario) siteOf(call memfs.Call, isStore bool) callSite {
 	situation := sc.directory + sc.activity
@@ -102,7 +216,7 @@ func (sc callScenario) siteOf(call memfs.Call, isStore bool) callSite {
 // distinctCalls runs the scenario without a fault, and returns the calls whose sites are new.
 func (sc callScenario) distinctCalls(newWriter func(*World) Writer, seen map[callSite]bool) (
 	all []CallCase, err error) {
-	c := CallCase{scenario: sc, Ending: victimStopsCleanly}
+	c := CallCase{scenario: sc, Ending: victimStopsCleanly, Errno: syscall.EIO}
 	isStore := false
 	inspectWriter := func(w *World) Writer {
 		writer := newWriter(w)
@@ -113,10 +227,16 @@ func (sc callScenario) distinctCalls(newWriter func(*World) Writer, seen map[cal
 	r := c.run(Options{}, inspectWriter, func(call memfs.Call) bool {
 		c.Call = call
 		c.number++
-		if at := sc.siteOf(call, isStore); !seen[at] {
-			seen[at] = true
-			all = append(all, c)
+		at := sc.siteOf(call, isStore)
+		if seen[at] {
+			return false
 		}
+
+		guard := at.withoutCallersOfGuard()
+		c.repeatsGuard = seen[guard]
+		seen[at] = true
+		seen[guard] = true
+		all = append(all, c)
 		return false
 	})
 	if f := r.Failure; f != nil {
@@ -138,10 +258,6 @@ func productStack() string {
 		if !strings.Contains(f.Function, "/internal/sim") {
 			fmt.Fprintln(&stack, f.Function, f.Line)
 		}
-		// This check precedes most changes, and a failure has the same effect before each of them.
-		if strings.HasSuffix(f.Function, "guardedFS).check") {
-			break
-		}
 	}
 	return stack.String()
 }
@@ -155,7 +271,7 @@ func (c CallCase) Run(o Options, newWriter func(*World) Writer) *Result {
 		if count == c.number {
 			first = call
 		}
-		return count >= c.number && c.fails(call, count-c.number)
+		return count >= c.number && call.CanReturn(c.Errno) && c.fails(call, count-c.number)
 	})
 	if first != c.Call {
 		r.Failure = &Failure{Name: "setup", Detail: "the scenario does not repeat its calls"}
@@ -190,7 +306,8 @@ func (c CallCase) run(o Options, newWriter func(*World) Writer,
 		if _, ok := s.serviceUnderTest.(SelfRestarter); ok {
 			s.restartAfterWriteErrors(m)
 		}
-		m.disk.FailCalls(func(call memfs.Call) bool {
+
+		m.disk.FailCallsWith(c.Errno, func(call memfs.Call) bool {
 			failed := fails(call)
 			if failed {
 				s.logf("node %d: %s %s fails", m.ID, call.Method, call.File)
@@ -223,23 +340,64 @@ func (s *scriptRunner) restartAfterWriteErrors(m *Machine) {
 	}
 }
 
-// checkRecovery restarts the victim in the way that the case says, and requires that to be enough.
+// awaitReturnWithoutHelp requires the victim to serve again, with intact files and no trouble. It
+// may also exit, and is then started again. If it asks for a restart, this function stops it.
+func (s *scriptRunner) awaitReturnWithoutHelp() {
+	m := s.victim
+	s.startMachines(s.nonRetiredMachines()...)
+	// The longest wait is that for another attempt at a snapshot, which takes up to a minute.
+	for deadline := s.now + recoveryTimeout; s.now < deadline; s.sleep(operatorPollInterval) {
+		// A log that has failed may show that only at the next write.
+		serves := s.allNodesPassProbe(activityTime, m)
+		p := s.runningProcess(m.ID)
+		if serves && p != nil && !p.mayOverlookDamage() && s.adviceOf(m) == "" {
+			return
+		}
+		if s.asksForRestart(m) {
+			s.stopIfRunning(m)
+			return
+		}
+	}
+	s.require(false, "return", "the node neither returns nor says that it needs a person")
+}
+
+// mayOverlookDamage reports whether a file was damaged while the process ran, and no repair has
+// followed yet.
+func (p *Process) mayOverlookDamage() bool {
+	m := p.machine
+	return m.unrepairedDamage != nil &&
+		max(m.repairedAt, p.startedAt) <= m.unrepairedDamage.damagedAt
+}
+
+// asksForRestart reports whether a running node says that a person must restart it.
+func (s *scriptRunner) asksForRestart(m *Machine) bool {
+	advice := s.adviceOf(m)
+	if _, ok := s.serviceUnderTest.(SelfRestarter); !ok {
+		return strings.Contains(advice, "safe to restart the node")
+	}
+	return m.unrepairedDamage != nil && strings.Contains(advice, "not restart by itself")
+}
+
+// checkRecovery ends the case in the way that its name says, and requires that to be enough.
 // Each start also checks that the node has forgotten no promise and no vote.
 func (c CallCase) checkRecovery(s *scriptRunner) {
 	// Vary the writes that a power cut tears.
-	s.Random = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.String()))), 0))
-	if c.Ending == victimLosesPower {
+	s.Random = randomFromName(c.String())
+	switch c.Ending {
+	case victimLosesPower:
 		s.cutAllPower(nil, foreverDuration)
-	} else {
+	case victimStopsCleanly:
 		s.sleep(activityTime) // the node can now act on what it has concluded from the errors
 		s.stopIfRunning(s.victim)
+	case victimIsLeftAlone:
+		s.awaitReturnWithoutHelp()
 	}
 
 	// A bootstrap needs all nodes, and real damage may need the peer that is up to date.
 	if c.scenario.activity != firstStart && s.victim.unrepairedDamage == nil {
 		s.startMachines(s.weakestMajority()...)
 		s.require(s.allNodesPassProbe(scriptStepTimeout, s.victim), "availability",
-			"the node does not serve after a restart, although no stored byte was damaged")
+			"the node does not serve, although no stored byte was damaged")
 	}
 	all := s.nonRetiredMachines()
 	s.startMachines(all...)

@@ -23,6 +23,9 @@ func (sc callScenario) fixture() *dataDirFixture {
 // firstStart is the activity that begins with empty disks. It uses only the plan of its fixture.
 const firstStart = "first-start"
 
+// shutdown is the activity in which the node is stopped.
+const shutdown = "shutdown"
+
 // activityTime is long enough for a start with an election, a repair or the transfer of a snapshot.
 const activityTime = 900 * time.Millisecond
 
@@ -69,7 +72,8 @@ func callScenarios() (all []callScenario) {
 	})
 	add("install", "sender", func(s *scriptRunner) { s.victim = s.machines[3] }, startAllNodes)
 	add("supply", "sender", func(s *scriptRunner) { s.shutDown(s.machines[2]) }, startMajority)
-	add("shutdown", usual+"single-idle", (*scriptRunner).leaveOnePeerBehind, func(s *scriptRunner) {
+
+	add(shutdown, usual+"single-idle", (*scriptRunner).leaveOnePeerBehind, func(s *scriptRunner) {
 		s.stopIfRunning(s.victim)
 	})
 

@@ -66,7 +66,8 @@ func damageLosesEntries(_ Damage, l *damageAssessment) bool { return len(l.lostE
 
 // damageOneNode damages a node that keeps running, or one that it stops in one of three ways.
 func (w *World) damageOneNode(p *Process, down time.Duration) {
-	m, down := p.machine, down+2*operatorPollInterval
+	m := p.machine
+	down += 2 * operatorPollInterval
 	damage := func() {
 		if !w.mayDamageDisk(m) {
 			return

@@ -245,6 +245,7 @@ func divergenceRegressionScripts() []Regression {
 	return []Regression{
 		{Name: "wrong-node-stays-out", nodeCount: 3, script: wrongNodeStaysOutScript},
 		{Name: "wrong-node-returns", nodeCount: 3, script: wrongNodeReturnsScript},
+		{Name: "wrong-node-with-broken-link", nodeCount: 3, script: wrongNodeWithBrokenLinkScript},
 		{Name: "wrong-node-left-alone", nodeCount: 3, script: wrongNodeLeftAloneScript},
 		{Name: "wrong-node-and-lagging-node", nodeCount: 3, script: wrongAndLaggingNodeScript},
 		{Name: "tie-breaker-needs-snapshot", Long: true, nodeCount: 3, script: breakTieScript},
@@ -285,6 +286,14 @@ func wrongNodeReturnsScript(s *scriptRunner) {
 	s.crash(m.process, 0)
 	s.require(s.allNodesPassProbe(scriptStepTimeout, m), "recovery",
 		"a node with the right state stays out")
+}
+
+// wrongNodeWithBrokenLinkScript corrupts a node that reaches only one of the two that outvote it.
+func wrongNodeWithBrokenLinkScript(s *scriptRunner) {
+	s.rejectConnections(2, 3, foreverDuration)
+	s.sleep(time.Second)
+	s.condemn(s.machines[3])
+	s.sleep(2 * time.Second) // the oracle keeps asking it for its state
 }
 
 // wrongNodeLeftAloneScript tries to remove both nodes that have outvoted a node. It would then be

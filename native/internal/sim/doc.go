@@ -11,10 +11,10 @@
 //
 // Processes are paused, stopped cleanly, or killed, even in the middle of a job or of a log replay.
 // The power fails on one machine or on all of them, which can lose or tear any write that was not
-// synced. Disks stall and fill up, state machines apply commands slowly, and links are delayed,
-// limited in bandwidth, or cut in one or both directions. Connections are reset, and their
-// handshakes are delayed. Clients overload a node. Members are added, removed and replaced.
-// Replaced disks come back, and two machines claim one node number.
+// synced. Disks stall and fill up, and state machines apply commands slowly. Links are delayed
+// suddenly or gradually, limited in bandwidth, or cut in one or both directions. Connections are
+// reset, and their handshakes are delayed. Clients overload a node. Members are added, removed and
+// replaced. Replaced disks come back, and two machines claim one node number.
 //
 // Files are damaged in each of the ways that [DamageKinds] lists, on any number of nodes, whether
 // they are running or stopped. A page cache can hide the damage. A random run avoids damage that

@@ -155,7 +155,8 @@ func (w *World) recordChosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
 	switch known := paxos.Slot(len(h.entryDigests)); {
 	case w.runEnded:
 	case slot == known+1:
-		h.entryDigests, h.commandBytes = append(h.entryDigests, digest), h.commandBytes+len(e.Data)
+		h.entryDigests = append(h.entryDigests, digest)
+		h.commandBytes += len(e.Data)
 		w.checkNotSettled(slot, e)
 		if hash, ok := w.serviceUnderTest.Chosen(slot, e); ok {
 			h.stateHashes[slot] = hash

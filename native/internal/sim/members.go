@@ -137,7 +137,9 @@ func (p *Process) stallDiskIfMembersChanged() {
 // one fault at the removal. Every node must then serve again.
 func (w *World) removeMemberUnderFault() {
 	o := &w.operator
-	o.removalsAttempted, o.lastTrialAt, o.recoveredNodes = o.removalsAttempted+1, w.now, 0
+	o.removalsAttempted++
+	o.lastTrialAt = w.now
+	o.recoveredNodes = 0
 	switch leader := w.leader(); {
 	case leader == nil || len(w.nonRetiredMachines()) == 1 || w.hasUnrepairedDamage():
 	case o.removalsAttempted < memberRemovalsPerRun:

@@ -23,8 +23,14 @@ const maxRedialBackoff = 2 * time.Second
 type networkLink struct {
 	isCut        bool
 	extraDelay   time.Duration // added to the normal latency, Plan.LinkTime
+	slowdown     slowdown      // likewise
 	refusesUntil time.Duration // until then, a dial is refused instead of being ignored
 	busyUntil    time.Duration // when the link will have finished sending its queued data
+}
+
+// addedDelay returns how much longer than usual a message takes.
+func (l *networkLink) addedDelay(now time.Duration) time.Duration {
+	return l.extraDelay + l.slowdown.delayAt(now)
 }
 
 // simTransport implements base.Network with the same guarantees as package wire. Each process dials
@@ -48,6 +54,7 @@ type outboundPeer struct {
 	redialBackoff  time.Duration
 	refusalReason  string
 	queuedMessages [][]byte
+	sentBytes      uint64
 }
 
 // A peerSession is one established connection. It lasts from a handshake until either end closes
@@ -137,8 +144,16 @@ func (t *simTransport) Send(to uint8, lane wire.Lane, msg []byte) error {
 	if t.peers[to] == nil {
 		return wire.ErrNoPeer
 	}
-	t.sendFrame(t.peers[to], lane, [][]byte{bytes.Clone(msg)})
+	if !t.pingsTimeOut(t.peers[to]) {
+		t.sendFrame(t.peers[to], lane, [][]byte{bytes.Clone(msg)})
+	}
 	return nil
+}
+
+// pingsTimeOut reports whether a round trip takes too long for the heartbeat connection. Package
+// wire then counts the peer as down, but keeps the connection for data while it is in use.
+func (t *simTransport) pingsTimeOut(c *outboundPeer) bool {
+	return t.process.world.roundTripTime(t.process.ID(), c.id) > t.cfg.Timeout
 }
 
 func (t *simTransport) Queue(to uint8, msg []byte) error {
@@ -193,6 +208,8 @@ func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 			leaves = l.busyUntil
 		}
 	}
+
+	c.sentBytes += uint64(size)
 	s.lastArrivalAt[lane] = max(s.lastArrivalAt[lane], leaves+w.messageDelay(from, c.id))
 	w.schedule(s.listener.process, s.lastArrivalAt[lane]-w.now, func() {
 		if !s.delivers() {
@@ -224,8 +241,11 @@ func (t *simTransport) Status() (all []wire.PeerStatus) {
 			continue
 		}
 		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusalReason != "", Why: c.refusalReason}
-		if c.session != nil {
-			s.Up, s.Data, s.Hello = true, true, c.session.remoteHello
+		s.Stats.Bytes = c.sentBytes
+		if c.session != nil && !t.pingsTimeOut(c) {
+			s.Up = true
+			s.Data = true
+			s.Hello = c.session.remoteHello
 			s.RTT = t.process.world.roundTripTime(t.process.ID(), c.id)
 		}
 		all = append(all, s)
@@ -279,12 +299,12 @@ func (t *simTransport) simulatePingTimeout(silent func(dialer paxos.NodeID) bool
 
 // messageDelay returns a random latency for one message.
 func (w *World) messageDelay(from, to paxos.NodeID) time.Duration {
-	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].extraDelay
+	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].addedDelay(w.now)
 }
 
 // roundTripTime returns the mean time of a ping.
 func (w *World) roundTripTime(a, b paxos.NodeID) time.Duration {
-	return w.Plan.LinkTime*3/2 + w.links[a][b].extraDelay + w.links[b][a].extraDelay
+	return w.Plan.LinkTime*3/2 + w.links[a][b].addedDelay(w.now) + w.links[b][a].addedDelay(w.now)
 }
 
 // refusesDial reports whether a dial is answered with a refusal, as by the kernel of a machine

@@ -130,10 +130,14 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	// Only a fixed, odd number of voters always has a majority for one of two states.
 	p.Diverges = seed%3 == 0 && p.Nodes >= 3 && p.Nodes%2 == 1 && len(p.Faults) > 0 &&
 		!groups[membershipFaultGroup]
-	// These two depend on the seed's number, so that they leave the runs of other services alone.
+
+	// These depend on the seed's number, so that they leave the other runs alone.
 	if !slices.Equal(p.Faults, []string{overloadFault}) {
 		if seed%5 < 2 {
 			p.Faults = append(p.Faults, writeErrorFault, readErrorFault)
+		}
+		if seed%11 < 3 {
+			p.Faults = append(p.Faults, slowingLinksFault)
 		}
 		if seed%7 == 3 {
 			p.QuotaBytes = int64(4000 + 12*p.ValueBytes)

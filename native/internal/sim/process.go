@@ -285,7 +285,9 @@ func (p *Process) resumeCoroutines() {
 				return other == t
 			})
 		}
-		p.currentCoroutine, i = nil, -1 // start over, since t may have unblocked an earlier task
+		// Start over, since t may have unblocked an earlier task.
+		p.currentCoroutine = nil
+		i = -1
 	}
 }
 

@@ -95,8 +95,17 @@ func Regressions() []Regression {
 			nodeCount: 3,
 			script:    passingWriteErrorScript,
 			adjustPlan: func(p *Plan) {
-				p.SnapshotBytes, p.ValueBytes, p.ThinkTime = 8<<10, 3000, 100*time.Millisecond
-			}},
+				p.SnapshotBytes = 8 << 10
+				p.ValueBytes = 3000
+				p.ThinkTime = 100 * time.Millisecond
+			},
+		},
+		{
+			Name:                "removed-node-misses-addition",
+			nodeCount:           3,
+			hasOlderReleaseNode: true,
+			script:              addNodeBackBehindRemovedNode,
+		},
 		{Name: "addition-refused", nodeCount: 3, script: refuseAdditions},
 		{
 			Name:       "slow-restore-in-salvage",
@@ -111,7 +120,7 @@ func Regressions() []Regression {
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 },
 		},
 	}, slices.Concat(recoveryRegressionScripts(),
-		leadershipRegressionScripts(), failoverRegressionScripts(),
+		leadershipRegressionScripts(), slowLinksRegressionScripts(), failoverRegressionScripts(),
 		replacementRegressionScripts(), divergenceRegressionScripts(),
 		oldVoteRegressionScripts())...)
 }
@@ -305,6 +314,29 @@ func refuseAdditions(s *scriptRunner) {
 		})
 		s.require(memo() == before, "members", "a refused addition leaves "+memo())
 	}
+}
+
+// addNodeBackBehindRemovedNode removes nodes 1 and 3, and adds node 1 back. Node 3 receives no more
+// entries, so it still takes node 1 for removed. The operator must not switch off a voter for that.
+func addNodeBackBehindRemovedNode(s *scriptRunner) {
+	s.makeLeader(2)
+	for _, id := range []paxos.NodeID{1, 3} {
+		s.requireMemberRemoved(s.beginMemberRemoval(2, id))
+		s.sleep(time.Second)
+	}
+
+	s.mustRunOnNode(2, func(ctx context.Context, p *Process) error {
+		return p.sendMemberRequest(ctx, adminapi.MemberRequest{Op: "add", Node: 1, WaitMS: 2000})
+	})
+	s.require(s.runUntil(scriptStepTimeout, func() bool {
+		return s.runningProcess(1).Engine.Status().Votes &&
+			s.runningProcess(3).Engine.Status().Excluded.Has(1)
+	}), "setup", "node 3 does not take the new voter for removed")
+
+	// The operator ends the run as soon as every node has served.
+	s.Plan.Duration = s.now
+	s.endFaults()
+	s.sleep(2 * recoveryTimeout)
 }
 
 // restoreSlowlyInSalvage lets a salvage take minutes to restore a snapshot, while clients write.

@@ -1,5 +1,4 @@
-// Package rsmprom is for users who add the metrics of an [rsm.Group] to their own Prometheus
-// registry.
+// Package rsmprom lets you add the metrics of an [rsm.Group] to your own Prometheus registry.
 //
 // It is a separate package because importing the Prometheus client registers /debug/vars on
 // http.DefaultServeMux, whereas importing package rsm changes no global state.

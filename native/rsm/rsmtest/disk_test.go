@@ -134,6 +134,7 @@ func TestClassicBugsAreFoundByEverySeed(t *testing.T) {
 }
 
 func TestCommitThatIsNotAtomicIsFound(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"bookmark follows the data": `(?s)within Commit, two machines differ.*atomically`,

@@ -1,4 +1,4 @@
-// Package rsmtest is for users who test their state machine for package rsm in a simulated cluster.
+// Package rsmtest lets you test your state machine for package rsm in a simulated cluster.
 //
 //	func TestMachine(t *testing.T) {
 //		rsmtest.Run(t, newMachine, func(r *rand.Rand) []byte {

@@ -102,6 +102,7 @@ func (r *crashingReader) Read(b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(b, r.rest[:stops[len(r.images)]-r.read])
-	r.rest, r.read = r.rest[n:], r.read+n
+	r.rest = r.rest[n:]
+	r.read += n
 	return n, nil
 }

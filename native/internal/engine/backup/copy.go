@@ -10,15 +10,20 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// survivorFilePrefix begins the names of a survivor's files in the new directory.
-const survivorFilePrefix = "survivor-"
-
 // replayInputFilePattern matches the files that a replay reads.
-var replayInputFilePattern = regexp.MustCompile(
-	`^(DISK|SUMMARY-\d|WRITERS|OVERWRITING|(log|snap)-\d+)$`)
+var replayInputFilePattern = regexp.MustCompile("^(" + strings.Join([]string{
+	datafile.Manifest,
+	datafile.FirstSummary,
+	datafile.SecondSummary,
+	datafile.Writers,
+	datafile.Overwriting,
+	datafile.SegmentPrefix + `\d+`,
+	datafile.SnapshotPrefix + `\d+`,
+}, "|") + ")$")
 
 // copyDirectory copies a data directory. The caller must sync the directory to.
 func copyDirectory(ctx context.Context, from, to disk.FS, log *slog.Logger) error {
@@ -101,14 +106,14 @@ func readSkippingBadBlocks(in io.ReaderAt, b []byte, at int64) (badBlocks int) {
 	return badBlocks
 }
 
-// copiedSurvivorFS presents the files that begin with survivorFilePrefix as a data directory of
+// copiedSurvivorFS presents the files that begin with datafile.SurvivorPrefix as a data directory of
 // their own.
 type copiedSurvivorFS struct{ disk.FS }
 
 func (c copiedSurvivorFS) List() (own []string, err error) {
 	all, err := c.FS.List()
 	for _, name := range all {
-		if name, found := strings.CutPrefix(name, survivorFilePrefix); found {
+		if name, found := strings.CutPrefix(name, datafile.SurvivorPrefix); found {
 			own = append(own, name)
 		}
 	}
@@ -116,25 +121,25 @@ func (c copiedSurvivorFS) List() (own []string, err error) {
 }
 
 func (c copiedSurvivorFS) ReadFile(name string) ([]byte, error) {
-	return c.FS.ReadFile(survivorFilePrefix + name)
+	return c.FS.ReadFile(datafile.SurvivorPrefix + name)
 }
 
 func (c copiedSurvivorFS) Open(name string) (disk.File, error) {
-	return c.FS.Open(survivorFilePrefix + name)
+	return c.FS.Open(datafile.SurvivorPrefix + name)
 }
 
 func (c copiedSurvivorFS) OpenBuffered(name string) (disk.File, error) {
-	return c.FS.OpenBuffered(survivorFilePrefix + name)
+	return c.FS.OpenBuffered(datafile.SurvivorPrefix + name)
 }
 
 func (c copiedSurvivorFS) Create(name string, bytes int64) (disk.File, error) {
-	return c.FS.Create(survivorFilePrefix+name, bytes)
+	return c.FS.Create(datafile.SurvivorPrefix+name, bytes)
 }
 
 func (c copiedSurvivorFS) Rename(old, new string) error {
-	return c.FS.Rename(survivorFilePrefix+old, survivorFilePrefix+new)
+	return c.FS.Rename(datafile.SurvivorPrefix+old, datafile.SurvivorPrefix+new)
 }
 
 func (c copiedSurvivorFS) Remove(name string) error {
-	return c.FS.Remove(survivorFilePrefix + name)
+	return c.FS.Remove(datafile.SurvivorPrefix + name)
 }

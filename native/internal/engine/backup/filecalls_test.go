@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/plain"
@@ -89,7 +90,7 @@ func TestCreatedDirectoryIsNeverPartialWhicheverCallFails(t *testing.T) {
 		require.NoError(t, err)
 		remains, err := runFailing(newDisk(), fails, func(to disk.FS) error {
 			return storage.Create(t.Context(), config(to), SlotGap, bytes.NewReader(state),
-				map[string][]byte{storage.RestoredFile: nil})
+				map[string][]byte{datafile.Restored: nil})
 		})
 		require.NotErrorAs(t, err, new(*disk.CorruptError))
 		for _, d := range remains {
@@ -241,7 +242,7 @@ func TestSurvivorWithUnreadableBlocksIsRecoveredAndReportsTheLoss(t *testing.T) 
 
 func TestSurvivorIsRecoveredWhicheverFileCannotBeOpened(t *testing.T) {
 	old := crashedDisk(t)
-	for _, name := range append(old.Names(), storage.VerdictFile, storage.IncompleteFile) {
+	for _, name := range append(old.Names(), datafile.Verdict, datafile.Incomplete) {
 		s, state, err := rescue(t, old, func(c memfs.Call) bool { return c.File == name })
 		require.NoError(t, err, name)
 		require.False(t, s.Partial, name)
@@ -259,10 +260,10 @@ func TestUnreadableMarkersOfASurvivorStillCount(t *testing.T) {
 		s, _, err := rescue(t, old, func(c memfs.Call) bool { return c.File == marker })
 		return s, err
 	}
-	s, err := rescueWith(storage.IncompleteFile)
+	s, err := rescueWith(datafile.Incomplete)
 	require.NoError(t, err)
 	require.True(t, s.Partial)
-	_, err = rescueWith(storage.VerdictFile)
+	_, err = rescueWith(datafile.Verdict)
 	require.True(t, errors.As(err, new(*base.MismatchError)), err)
 }
 

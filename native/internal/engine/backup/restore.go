@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/plain"
 	"github.com/synodlab/synod/native/internal/engine/storage"
@@ -83,7 +84,7 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 	return populateRestoreTarget(&c, func(t restoreTarget) error {
 		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
 		// would start with an empty state.
-		if err := t.writeFile("DISK", []byte("see "+storage.RestoringFile+"\n")); err != nil {
+		if err := t.writeFile(datafile.Manifest, []byte("see "+datafile.Restoring+"\n")); err != nil {
 			return err
 		}
 		if err := copyDirectory(ctx, s.files, copiedSurvivorFS{t}, c.Logger); err != nil {
@@ -105,11 +106,11 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 		}
 
 		text, _ := json.Marshal(p) // it cannot fail for this type
-		if err := t.writeFile(survivorFilePrefix+storage.RestoringFile, text); err != nil {
+		if err := t.writeFile(datafile.SurvivorPrefix+datafile.Restoring, text); err != nil {
 			return err
 		}
 		return errors.Join(
-			t.Rename(survivorFilePrefix+storage.RestoringFile, storage.RestoringFile),
+			t.Rename(datafile.SurvivorPrefix+datafile.Restoring, datafile.Restoring),
 			t.SyncDir())
 	})
 }
@@ -163,7 +164,7 @@ var ErrMachineNotEmpty = errors.New(
 // state of m, which may be the only copy of the commands since the backup.
 func (t restoreTarget) checkStateSafeToOverwrite(m *plain.Machine) error {
 	// After a recovery, the snapshot was taken from this very machine.
-	if plan, err := t.ReadFile(storage.RestoringFile); err != nil || len(plan) > 0 || !m.OnDisk() {
+	if plan, err := t.ReadFile(datafile.Restoring); err != nil || len(plan) > 0 || !m.OnDisk() {
 		return err
 	}
 	held, err := m.Attach(paxos.DiskID{})
@@ -175,9 +176,9 @@ func (t restoreTarget) checkStateSafeToOverwrite(m *plain.Machine) error {
 
 func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) error {
 	var p recoveryPlan
-	text, err := t.ReadFile(storage.RestoringFile)
+	text, err := t.ReadFile(datafile.Restoring)
 	if err = errors.Join(err, json.Unmarshal(text, &p)); err != nil {
-		return fmt.Errorf("reading %s: %w", storage.RestoringFile, err)
+		return fmt.Errorf("reading %s: %w", datafile.Restoring, err)
 	}
 	if p.Node != c.Node || p.Cluster != c.Cluster {
 		return &base.MismatchError{

@@ -16,10 +16,10 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/plain"
-	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -150,7 +150,7 @@ func crashAtEachStep(t *testing.T, from *memfs.Disk, work func(disk.FS) error,
 }
 
 func requireNoLeftovers(t *testing.T, d *memfs.Disk) {
-	require.NotContains(t, d.Names(), storage.RestoringFile)
+	require.NotContains(t, d.Names(), datafile.Restoring)
 	require.False(t, slices.ContainsFunc(d.Names(), survivorFilePattern.MatchString))
 }
 

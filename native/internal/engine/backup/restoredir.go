@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
@@ -32,7 +33,7 @@ var (
 	snapshotFilePattern = regexp.MustCompile(`^snap-\d+$`)
 	logFilePattern      = regexp.MustCompile(
 		`^(DISK|PROBATION|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?$`)
-	survivorFilePattern = regexp.MustCompile(`^` + survivorFilePrefix)
+	survivorFilePattern = regexp.MustCompile(`^` + datafile.SurvivorPrefix)
 )
 
 // A restoreTarget is the data directory of a new group.
@@ -62,18 +63,16 @@ const (
 
 func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 	names, err := t.List()
-	names = slices.DeleteFunc(names, func(name string) bool {
-		return name == "LOCK" || name == "lost+found"
-	})
+	names = slices.DeleteFunc(names, datafile.MayBeInEmptyDir)
 	switch {
 	case len(names) == 0:
 		return stageEmptyDir, err
-	case !slices.Contains(names, storage.RestoringFile):
+	case !slices.Contains(names, datafile.Restoring):
 		return stageOccupiedDir, err
 	case slices.ContainsFunc(names, snapshotFilePattern.MatchString):
 		return stageBootstrapped, err
 	}
-	plan, readErr := t.ReadFile(storage.RestoringFile)
+	plan, readErr := t.ReadFile(datafile.Restoring)
 	if len(plan) == 0 {
 		return stageRestoreInterrupted, errors.Join(err, readErr)
 	}
@@ -111,7 +110,7 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 	}
 
 	if err = t.removeMatchingFiles(logFilePattern, survivorFilePattern); err == nil {
-		err = t.writeFile(storage.RestoringFile, nil)
+		err = t.writeFile(datafile.Restoring, nil)
 	}
 	if err == nil {
 		err = write(t)
@@ -121,7 +120,7 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 	}
 
 	if failure := t.removeMatchingFiles(snapshotFilePattern, logFilePattern, survivorFilePattern,
-		regexpForFileName(storage.RestoringFile), regexpForFileName("LOCK")); failure != nil {
+		regexpForFileName(datafile.Restoring), regexpForFileName(datafile.Lock)); failure != nil {
 		return errors.Join(err, failure, ErrFilesRemain)
 	}
 	return err
@@ -144,7 +143,7 @@ func (t restoreTarget) removeTemporaryFiles() error {
 	if err := t.SyncDir(); err != nil {
 		return err
 	}
-	return t.removeMatchingFiles(survivorFilePattern, regexpForFileName(storage.RestoringFile))
+	return t.removeMatchingFiles(survivorFilePattern, regexpForFileName(datafile.Restoring))
 }
 
 func regexpForFileName(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }

@@ -70,6 +70,10 @@ type Summary struct {
 	SnapshotBytes int64 // the expected size of a snapshot
 	DeletionBytes int64 // how much the state would grow if all data were deleted
 	Shrinking     bool  // the machine is freeing data, so a snapshot will soon be smaller
+
+	// ScannedKeys counts the keys that entries have scanned or sorted since the process began,
+	// including its replay. It is 0 if the machine does not know.
+	ScannedKeys int64
 }
 
 // A View is the information about the cluster that Machine.Tick receives.

@@ -81,7 +81,9 @@ func (r *Refusals) Add(now paxos.Time, why RefusalReason, from Sender, bytes int
 		r.clients = nil
 	}
 	r.total[why]++
-	r.recent, r.lastAt = r.recent+1, now
+	r.recent++
+	r.lastAt = now
+
 	c := refusedClient{user: from.User, address: from.Address, bytes: bytes}
 	if tcp, ok := from.Address.(*net.TCPAddr); ok {
 		c.host = tcp.AddrPort().Addr().Unmap()
@@ -91,7 +93,8 @@ func (r *Refusals) Add(now paxos.Time, why RefusalReason, from Sender, bytes int
 	for i := range r.clients {
 		known := &r.clients[i]
 		if known.host == c.host && known.user == c.user {
-			known.address, known.bytes = c.address, known.bytes+bytes
+			known.address = c.address
+			known.bytes += bytes
 			return
 		}
 		if known.bytes < r.clients[lightest].bytes {

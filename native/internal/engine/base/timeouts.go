@@ -24,3 +24,6 @@ func (c *Config) LeaderWait() time.Duration { return c.ScaleTimeout(LeaderWait) 
 // LinkTimeout returns how long a connection may take to open, or to answer a ping. Opening one
 // takes up to four round trips, and an election timeout is longer than two.
 func (c *Config) LinkTimeout() time.Duration { return max(wire.DefaultTimeout, 3*c.Election) }
+
+// MaxGoodRoundTrip returns the round-trip time above which a link counts as slow.
+func (c *Config) MaxGoodRoundTrip() time.Duration { return c.Election / 2 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A Directory is the result of Examine. It describes the contents of a node's data directory.
@@ -93,33 +93,33 @@ type State struct {
 
 // filePurposes describes the files of a data directory that have fixed names.
 var filePurposes = map[string]string{
-	"DISK":                  "the disk's ID and the list of log files",
-	"LOCK":                  "locked by the process that uses the directory",
-	"next":                  "the next log file, in preparation",
-	"spare":                 "space reserved for the next log file",
-	"ballast":               "space reserved for small files on a full disk",
-	"snapshot.new":          "a snapshot that was being written",
-	"snapshot.part":         "a snapshot that was being fetched from another node",
-	"probe":                 "left over from a disk test; not needed",
-	storage.AddressesFile:   "the addresses of the cluster's nodes",
-	storage.OriginFile:      "a digest of the state with which the group began",
-	storage.ResultsFile:     "a digest of the machine's results, to check the next replay",
-	storage.WritersFile:     "the processes that wrote the log",
-	storage.IncompleteFile:  "marks a disk that has never held the complete state",
-	storage.OverwritingFile: "marks that the machine's database is being restored",
-	storage.VerdictFile:     "marks that this node's state differs from the majority's",
-	storage.ProbationFile:   "marks a new cluster's only voter, which a rival would stop",
-	storage.RivalFile:       "the rival cluster that has made this node stop serving",
-	"SALVAGED":              "left over from a repair by release 0.3; not needed",
-	"SUMMARY-1":             "the summary of the log, which shows what damage has cost",
-	"SUMMARY-2":             "the second copy of the summary",
-	"REMOVALS":              "member removals that are not in the log yet",
-	"RESTORING":             "marks a restored directory that no node has opened yet",
-	storage.RestoredFile:    "marks a restored directory whose cluster has not started yet",
-	"ALARM":                 "the slots in which a NOSPACE alarm was due to this node's quota",
-	"HISTORY":               "the ages of revisions, for automatic compaction",
-	"TERM":                  "the highest term reported to clients",
-	"QUOTA":                 "marks that the quota includes overhead",
+	datafile.Manifest:         "the disk's ID and the list of log files",
+	datafile.Lock:             "locked by the process that uses the directory",
+	datafile.NextSegment:      "the next log file, in preparation",
+	datafile.SpareSegment:     "space reserved for the next log file",
+	datafile.Ballast:          "space reserved for small files on a full disk",
+	datafile.TempSnapshot:     "a snapshot that was being written",
+	datafile.IncomingSnapshot: "a snapshot that was being fetched from another node",
+	datafile.Probe:            "left over from a disk test; not needed",
+	datafile.Addresses:        "the addresses of the cluster's nodes",
+	datafile.Origin:           "a digest of the state with which the group began",
+	datafile.Results:          "a digest of the machine's results, to check the next replay",
+	datafile.Writers:          "the processes that wrote the log",
+	datafile.Incomplete:       "marks a disk that has never held the complete state",
+	datafile.Overwriting:      "marks that the machine's database is being restored",
+	datafile.Verdict:          "marks that this node's state differs from the majority's",
+	datafile.Probation:        "marks a new cluster's only voter, which a rival would stop",
+	datafile.Rival:            "the rival cluster that has made this node stop serving",
+	datafile.Salvaged:         "left over from a repair by release 0.3; not needed",
+	datafile.FirstSummary:     "the summary of the log, which shows what damage has cost",
+	datafile.SecondSummary:    "the second copy of the summary",
+	datafile.Removals:         "member removals that are not in the log yet",
+	datafile.Restoring:        "marks a restored directory that no node has opened yet",
+	datafile.Restored:         "marks a restored directory whose cluster has not started yet",
+	datafile.Alarm:            "the slots in which a NOSPACE alarm was due to this node's quota",
+	datafile.History:          "the ages of revisions, for automatic compaction",
+	datafile.Term:             "the highest term reported to clients",
+	datafile.Quota:            "marks that the quota includes overhead",
 }
 
 // listFiles fills in d.Files and d.Bytes.
@@ -153,23 +153,23 @@ func filePurpose(name string) string {
 	if text := filePurposes[name]; text != "" {
 		return text
 	}
-	if of, is := strings.CutSuffix(name, ".new"); is && filePurposes[of] != "" {
+	if of, is := strings.CutSuffix(name, datafile.UnfinishedSuffix); is && filePurposes[of] != "" {
 		return "an unfinished " + of + "; not needed"
 	}
 	switch {
-	case strings.HasPrefix(name, "damaged-"):
+	case strings.HasPrefix(name, datafile.DamagedPrefix):
 		return "a damaged file that has been replaced; not needed"
-	case strings.HasPrefix(name, "foreign-"):
+	case strings.HasPrefix(name, datafile.ForeignPrefix):
 		return "a file of another cluster or node, which was set aside; move it elsewhere"
-	case strings.HasPrefix(name, "log-"):
+	case datafile.IsSegment(name):
 		return "an old log file; not needed"
-	case strings.HasPrefix(name, "flight-"):
+	case strings.HasPrefix(name, datafile.FlightPrefix):
 		return "the flight recorder, for `synod trace`; not needed"
-	case strings.HasPrefix(name, "export"):
+	case strings.HasPrefix(name, datafile.ExportPrefix):
 		return "a temporary snapshot for a peer or a backup; not needed"
-	case strings.HasPrefix(name, "survivor-"):
+	case strings.HasPrefix(name, datafile.SurvivorPrefix):
 		return "left over from a recovery; not needed"
-	case strings.HasPrefix(name, "snap-"):
+	case datafile.IsSnapshot(name):
 		return "a snapshot of the store"
 	}
 	return "not a Synod file"

@@ -10,10 +10,10 @@ import (
 	"io/fs"
 	"log/slog"
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
@@ -41,8 +41,10 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 
 	files, err := disk.ReadOnly(dir)
 	if errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(d.Files, isLogOrSnapshot) {
-		d.Damage = append(d.Damage, Fault{File: "DISK",
-			What: "missing, although the directory has log or snapshot files"})
+		d.Damage = append(d.Damage, Fault{
+			File: datafile.Manifest,
+			What: "missing, although the directory has log or snapshot files",
+		})
 		return d, nil
 	}
 	if err != nil {
@@ -79,9 +81,9 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 	return d, errors.Join(err, lock.Close())
 }
 
-func isSnapshot(f File) bool { return strings.HasPrefix(f.Name, "snap-") }
+func isSnapshot(f File) bool { return datafile.IsSnapshot(f.Name) }
 
-func isLogOrSnapshot(f File) bool { return strings.HasPrefix(f.Name, "log-") || isSnapshot(f) }
+func isLogOrSnapshot(f File) bool { return datafile.IsSegment(f.Name) || isSnapshot(f) }
 
 // dataDirCheck is the state of one call of Examine.
 type dataDirCheck struct {
@@ -262,8 +264,8 @@ func (dc *dataDirCheck) loadSnapshots() error {
 // checkOptionalMetadataFiles validates the optional metadata files.
 func (dc *dataDirCheck) checkOptionalMetadataFiles() {
 	for name, parse := range map[string]func([]byte) error{
-		storage.AddressesFile: peer.CheckAddresses,
-		storage.WritersFile:   storage.CheckWriters,
+		datafile.Addresses: peer.CheckAddresses,
+		datafile.Writers:   storage.CheckWriters,
 	} {
 		b, err := dc.files.ReadFile(name)
 		if err == nil {
@@ -338,7 +340,7 @@ func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
 // stateAfterReplay returns the node's state after the replay.
 func stateAfterReplay(d *storage.Stopped) *State {
 	r, id := d.Replica, d.Replica.Cluster()
-	_, err := d.Log.ReadFile(storage.IncompleteFile)
+	_, err := d.Log.ReadFile(datafile.Incomplete)
 	s := &State{
 		ClusterID: hex.EncodeToString(id[:]),
 		Partial:   !disk.Missing(err),

@@ -116,7 +116,9 @@ func (f *Frame) decodeMemberChangeResult(b []byte) (err error) {
 		return errWrongLength
 	}
 	f.ID = decodeRequestID(b[headerSize:])
-	r, kind, b := &f.ChangeResult, b[changeResultHeaderSize-1], b[changeResultHeaderSize:]
+	r := &f.ChangeResult
+	kind := b[changeResultHeaderSize-1]
+	b = b[changeResultHeaderSize:]
 	switch {
 	case kind == changeResultDone && len(b) > governedHead:
 		g := &r.Governed

@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
@@ -22,7 +23,7 @@ import (
 // addressFileVersion is the version of the file's format. Adding a field does not change it.
 const addressFileVersion = 1
 
-// addressFileContent is the JSON content of storage.AddressesFile. Unknown fields are ignored.
+// addressFileContent is the JSON content of datafile.Addresses. Unknown fields are ignored.
 //
 // The file does not say which nodes vote; only the log does. The addresses have no checksum. A
 // wrong address only costs a connection attempt, because the node that answers identifies itself.
@@ -107,7 +108,7 @@ func parseAddressFile(b []byte) (a addressFileContent, err error) {
 	return a, nil
 }
 
-// CheckAddresses returns an error if b is not valid content for storage.AddressesFile.
+// CheckAddresses returns an error if b is not valid content for datafile.Addresses.
 func CheckAddresses(b []byte) error {
 	_, err := parseAddressFile(b)
 	return err
@@ -122,7 +123,7 @@ func (a *addressFileContent) encode() []byte {
 	return append(b, '\n')
 }
 
-// AddressesOf returns the content of a storage.AddressesFile that lists only the given peer
+// AddressesOf returns the content of a datafile.Addresses that lists only the given peer
 // addresses.
 func AddressesOf(peers map[paxos.NodeID]string) []byte {
 	a := addressFileContent{Version: addressFileVersion}
@@ -137,12 +138,12 @@ func AddressesOf(peers map[paxos.NodeID]string) []byte {
 // addresses if the directory is new, damaged or from an older version. Opening the node logs a
 // warning if the file is damaged.
 func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
-	b, err := os.ReadFile(filepath.Join(dir, storage.AddressesFile))
+	b, err := os.ReadFile(filepath.Join(dir, datafile.Addresses))
 	if err != nil {
 		return nil, false
 	}
 	a, err := parseAddressFile(b)
-	manifest, _ := os.ReadFile(filepath.Join(dir, "DISK"))
+	manifest, _ := os.ReadFile(filepath.Join(dir, datafile.Manifest))
 	if err != nil || (a.Disk != "" && storage.NamesOtherDisk(manifest, a.Disk)) {
 		return nil, false
 	}
@@ -165,7 +166,7 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 	if c.MissingData != "" {
 		return fmt.Errorf("node: %s holds no cluster; %s", c.Dir, c.MissingData)
 	}
-	b, err := log.ReadFile(storage.AddressesFile)
+	b, err := log.ReadFile(datafile.Addresses)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -173,16 +174,16 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 		_, err = parseAddressFile(b)
 	}
 	if err != nil {
-		return fmt.Errorf("node: cannot read %s, so the peer list (--peers or Config.Peers) must "+
-			"name the cluster's initial members: %w",
-			filepath.Join(c.Dir, storage.AddressesFile), err)
+		return fmt.Errorf(
+			"node: cannot read %s, so the peer list (--peers or Config.Peers) must name the cluster's initial members: %w",
+			filepath.Join(c.Dir, datafile.Addresses), err)
 	}
 	return nil
 }
 
 // KnowsOthers reports whether the address file names any node but this one.
 func KnowsOthers(c *base.Config, log *disk.Log) bool {
-	b, _ := log.ReadFile(storage.AddressesFile) // an unreadable file names nobody
+	b, _ := log.ReadFile(datafile.Addresses) // an unreadable file names nobody
 	a, _ := parseAddressFile(b)
 	return slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node != c.Node })
 }
@@ -191,7 +192,7 @@ func KnowsOthers(c *base.Config, log *disk.Log) bool {
 // reported. These numbers change constantly, and every write of the file costs a sync.
 const peerLogEndSaveInterval = 10 * paxos.Time(time.Second)
 
-// AddressBook loads and updates storage.AddressesFile.
+// AddressBook loads and updates datafile.Addresses.
 type AddressBook struct {
 	cfg       *base.Config
 	loopTurn  *base.Turn
@@ -225,7 +226,7 @@ func (ab *AddressBook) UpdateRoster() { ab.roster.recordAnnouncedAddresses(ab.pe
 
 // Load reads the saved addresses. Addresses in the configuration are tried first.
 func (ab *AddressBook) Load() {
-	b, err := ab.sideFiles.Load(storage.AddressesFile)
+	b, err := ab.sideFiles.Load(datafile.Addresses)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -239,9 +240,9 @@ func (ab *AddressBook) Load() {
 		err = errors.New("it was copied from another data directory")
 	}
 	if err != nil {
-		ab.cfg.Logger.Warn("the address file is unreadable and will be rewritten; dialing only "+
-			"the configured peers", "file", filepath.Join(ab.cfg.Dir, storage.AddressesFile),
-			"err", err)
+		ab.cfg.Logger.Warn(
+			"the address file is unreadable and will be rewritten; dialing only the configured peers",
+			"file", filepath.Join(ab.cfg.Dir, datafile.Addresses), "err", err)
 		return
 	}
 
@@ -322,5 +323,6 @@ func (ab *AddressBook) Save(members []Member) {
 		}
 		a.Nodes = append(a.Nodes, n)
 	}
-	ab.sideFiles.Set(storage.AddressesFile, a.encode())
+
+	ab.sideFiles.Set(datafile.Addresses, a.encode())
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/recording"
@@ -20,6 +21,10 @@ const stateHashHistoryLen = 1 << 14
 // voters has the same state. After that, the states count as diverged. The delay gives all nodes
 // time to receive each other's comparisons.
 const maxHashChecksWithoutMajority = 10
+
+// maxChecksWithoutReport is how many checks may pass without a peer's report before the peer counts
+// as unheard. Each node sends one report for each check.
+const maxChecksWithoutReport = 4
 
 // minStateReportVersion is the first handshake version whose nodes understand frame.State.
 const minStateReportVersion = 3
@@ -55,6 +60,9 @@ type HashChecker struct {
 	differsSince                  [paxos.MaxNodes]paxos.Slot // the first comparison that differed
 	voters, connected             paxos.NodeSet
 	checksWithoutMajority         int // consecutive checks with all voters compared
+	checksWithoutReport           [paxos.MaxNodes]int
+	// unheardVoters cannot be compared with this node, because a link is down in either direction.
+	unheardVoters paxos.NodeSet
 	// outvotedPeers have differed from a majority that included this node, and have not matched it
 	// since. Unlike differingPeers, it does not depend on who is connected.
 	outvotedPeers paxos.NodeSet
@@ -81,6 +89,9 @@ func (hc *HashChecker) Diverged() bool { return hc.verdict.inForce.Load() }
 
 // Differing returns the nodes whose states differ from this node's.
 func (hc *HashChecker) Differing() paxos.NodeSet { return hc.differingPeers }
+
+// Disputed is like Differing, but also has the outvoted peers that have disconnected since.
+func (hc *HashChecker) Disputed() paxos.NodeSet { return hc.differingPeers | hc.outvotedPeers }
 
 // Matching returns the connected nodes whose states matched this node's at the last comparison,
 // unless that was for a slot before a known difference.
@@ -137,15 +148,31 @@ func (hc *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 		}
 		hc.compareWithPeer(id)
 	}
-	// forget the results for disconnected peers
-	hc.matchingPeers, hc.differingPeers = hc.matchingPeers&there, hc.differingPeers&there
-	hc.connected = there
+
+	hc.updateReachability(there)
 	if hc.Replay.Suspect() {
 		hc.checkSuspectReplay()
 	} else {
 		hc.checkDivergence()
 	}
 	hc.SendResults()
+}
+
+// updateReachability forgets the results for disconnected peers, and finds the unheard voters. It
+// is called once for each check.
+func (hc *HashChecker) updateReachability(connected paxos.NodeSet) {
+	hc.connected = connected
+	hc.matchingPeers &= connected
+	hc.differingPeers &= connected
+
+	hc.unheardVoters = 0
+	others := hc.voters.Without(hc.cfg.Node)
+	for id := others.Next(0); id != paxos.NoNode; id = others.Next(id + 1) {
+		hc.checksWithoutReport[id]++
+		if !connected.Has(id) || hc.checksWithoutReport[id] > maxChecksWithoutReport {
+			hc.unheardVoters = hc.unheardVoters.With(id)
+		}
+	}
 }
 
 // SendResults sends the digests of recent results to the peers.
@@ -171,6 +198,7 @@ func (hc *HashChecker) OnStateReport(from paxos.NodeID, h *frame.StateReport) (c
 		hc.differingPeers = hc.differingPeers.Without(from)
 	}
 	hc.peerReports[from] = *h
+	hc.checksWithoutReport[from] = 0
 	if hc.pendingReports[from].Slot == 0 {
 		hc.pendingReports[from] = *h
 	}
@@ -234,8 +262,14 @@ func (hc *HashChecker) agreeingMajority() paxos.NodeSet {
 	for id := hc.differingPeers.Next(0); id != paxos.NoNode; id = hc.differingPeers.Next(id + 1) {
 		// Peer id's report of the nodes that match it may be out of date. Count such a node only if
 		// it is also known to differ from this node, as the peer does.
+		credible := hc.differingPeers
+		// An unheard voter will never be known to differ. However, a peer that has seen the
+		// difference has forgotten all earlier matches, so its remaining ones count.
+		if hc.peerReports[id].Other.Has(hc.cfg.Node) {
+			credible |= hc.peerReports[id].Same & hc.unheardVoters &^ hc.matchingPeers
+		}
 		same, _ := hc.partitionByAgreementWith(id)
-		if group := same & hc.differingPeers; hc.isMajority(group) {
+		if group := same & credible; hc.isMajority(group) {
 			return group
 		}
 	}
@@ -294,7 +328,8 @@ func (hc *HashChecker) Wrong() paxos.NodeSet {
 	return hc.outvoted()
 }
 
-// outvoted returns the nodes whose state differs from that of a majority that is connected now.
+// outvoted returns the nodes whose state differs from that of a majority, according to the peers
+// that are connected now.
 func (hc *HashChecker) outvoted() paxos.NodeSet {
 	most := hc.agreeingMajority()
 	if hc.differingPeers == 0 || most == 0 || hc.Replay.Suspect() {
@@ -304,7 +339,7 @@ func (hc *HashChecker) outvoted() paxos.NodeSet {
 		return hc.differingPeers
 	}
 	// This node is wrong, so a peer that differs from it may well be right.
-	_, other := hc.partitionByAgreementWith(most.Next(0))
+	_, other := hc.partitionByAgreementWith((most & hc.differingPeers).Next(0))
 	return (hc.matchingPeers | hc.differingPeers&other).With(hc.cfg.Node) &^ most
 }
 
@@ -364,25 +399,27 @@ func (hc *HashChecker) Conditions() health.Set {
 	set.Add(hc.Replay.condition())
 
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
-		name := health.PeerDiverged
+		const differs = "its state differs from that of nodes %s, which agree"
+		majority := base.NodesText(hc.agreeingMajority())
+		// A peer may not know that it is outvoted, so only a node itself can say that it has
+		// stopped serving.
 		if id == self {
-			name = health.Diverged
+			set.Add(health.Diverged.Saying(differs+", so it serves no clients", majority).About(id))
+		} else {
+			set.Add(health.PeerDiverged.Saying(differs, majority).About(id))
 		}
-		set.Add(name.Saying("its state differs from that of nodes %s, which agree, so it serves "+
-			"no clients", base.NodesText(hc.agreeingMajority())).About(id))
 	}
 
 	const differed = "its state has differed from the majority's, so it serves no clients"
 	switch disputed := hc.peersWithoutMajority(); {
 	case hc.Diverged() && hc.voters == paxos.NodeSet(0).With(self):
 		set.Add(health.Diverged.Saying(differed+", and no other voter is left").Advising(
-			"restore a backup, or run `synod restore --survivor DIR --data-dir NEW_DIR` on a "+
-				"removed node's directory. If you trust this node, stop it, delete its file %s, "+
-				"and start it again",
-			storage.VerdictFile).About(self))
+			"keep its directory, and restore a backup, or run `synod restore --survivor DIR --data-dir NEW_DIR` on a removed node's directory. "+
+				"If you trust this node, stop it, delete its file %s, and start it again",
+			datafile.Verdict).About(self))
 	case hc.Diverged() && !wrong.Has(self):
 		set.Add(health.Diverged.Saying(differed + " until it matches a majority's again").Advising(
-			"start all voters, so that they can be compared").About(self))
+			"keep its directory, and start all voters, so that they can be compared").About(self))
 	// Replacing a node would not help in these cases, because its peers withhold their snapshots
 	// for as long as they differ from each other.
 	case hc.differingPeers != 0 && wrong == 0 && !hc.Replay.Suspect():

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -155,4 +156,135 @@ func TestWrongNodeBlamesOnlyPeersThatDifferFromTheMajority(t *testing.T) {
 	require.Equal(t, paxos.NodeSet(0).With(1), k.Wrong())
 	k.OnStateReport(4, &frame.StateReport{Slot: 10, Hash: 3})
 	require.Equal(t, paxos.NodeSet(0).With(1).With(4), k.Wrong())
+}
+
+// checkWith runs one check of a node that can send to the given peers.
+func checkWith(k *HashChecker, connected paxos.NodeSet) {
+	k.updateReachability(connected)
+	k.updateVerdict()
+}
+
+func TestNodeIsOutvotedByAVoterThatItCannotHear(t *testing.T) {
+	for name, connected := range map[string]paxos.NodeSet{
+		"no link to node 3":   0b0100,
+		"no link from node 3": 0b1100,
+	} {
+		k := checkerOfThree()
+		k.verdict.files = new(storage.SideFiles)
+		k.OnStateReport(3, &frame.StateReport{Slot: 5, Hash: 1}) // before the link broke
+		checkAfter := func(report frame.StateReport) {
+			for range maxChecksWithoutReport + 1 {
+				k.OnStateReport(2, &report)
+				checkWith(k, connected)
+			}
+		}
+
+		checkAfter(frame.StateReport{Slot: 10, Hash: 2, Same: 0b1000})
+		require.False(t, k.Diverged(), "%s: node 2's match may precede the difference", name)
+
+		checkAfter(frame.StateReport{Slot: 10, Hash: 2, Same: 0b1000, Other: 0b0010})
+		require.True(t, k.Diverged(), name)
+		require.Equal(t, paxos.NodeSet(0).With(1), k.Wrong(), name)
+
+		// Node 3 has diverged from node 2 just afterwards, so no majority is left.
+		checkAfter(frame.StateReport{Slot: 11, Hash: 2, Other: 0b1010})
+		require.False(t, k.Diverged(), name)
+	}
+}
+
+// Each node executes, reports and checks at its own pace. Nodes 2 and 3 lose their link at a random
+// moment, or never. For a while, the reports of each node still list matches with the others.
+func TestNodesThatAllDivergeAtOnceAreNotOutvoted(t *testing.T) {
+	const steps, firstWrongSlot = 150, 28
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 300 {
+		var nodes [4]*HashChecker
+		for id := paxos.NodeID(1); id <= 3; id++ {
+			nodes[id] = checkerOfThree()
+			nodes[id].cfg.Node = id
+			nodes[id].verdict.files = new(storage.SideFiles)
+		}
+		linkBreaksAt := random.IntN(steps / 2)
+		if random.IntN(4) == 0 {
+			linkBreaksAt = steps
+		}
+
+		for step := range steps {
+			id := paxos.NodeID(1 + random.IntN(3))
+			k := nodes[id]
+			for range random.IntN(3) {
+				hash := uint64(1)
+				if k.lastSlot+1 >= firstWrongSlot {
+					hash += uint64(id)
+				}
+				k.Executed(k.lastSlot+1, hash)
+			}
+
+			peers := k.voters.Without(id)
+			if step >= linkBreaksAt && id != 1 {
+				peers = 0b0010
+			}
+			report := frame.StateReport{Slot: k.lastSlot, Hash: k.hashes[k.lastSlot],
+				Same: k.matchingPeers, Other: k.differingPeers}
+			for peer := peers.Next(0); peer != paxos.NoNode; peer = peers.Next(peer + 1) {
+				nodes[peer].OnStateReport(id, &report)
+				k.compareWithPeer(peer)
+			}
+			checkWith(k, peers)
+			require.False(t, k.Diverged(), "node %d", id)
+		}
+		for _, k := range nodes[1:] {
+			require.NotZero(t, k.Differing())
+		}
+	}
+}
+
+func TestLastReportOfAStoppedVoterIsNoVote(t *testing.T) {
+	k := checkerOfThree()
+	k.OnStateReport(3, &frame.StateReport{Slot: 10, Hash: 2})
+	k.OnStateReport(2, &frame.StateReport{Slot: 10, Hash: 2, Other: 0b0010})
+	k.updateReachability(0b0100)
+	require.Zero(t, k.Wrong())
+}
+
+// Release 0.7 keeps a match from before a difference.
+func TestPeersMatchIsNoVoteWhileThatVoterReportsItself(t *testing.T) {
+	k := checkerOfThree()
+	k.verdict.files = new(storage.SideFiles)
+	for range 2 * maxChecksWithoutReport {
+		k.OnStateReport(2, &frame.StateReport{Slot: 10, Hash: 2, Same: 0b1000, Other: 0b0010})
+		k.OnStateReport(3, &frame.StateReport{Slot: 9, Hash: 1})
+		checkWith(k, 0b1100)
+	}
+	require.False(t, k.Diverged())
+}
+
+func TestOnlyANodeItselfSaysThatItServesNoClients(t *testing.T) {
+	right := checkerOfThree()
+	right.OnStateReport(2, &frame.StateReport{Slot: 10, Hash: 1})
+	right.OnStateReport(3, &frame.StateReport{Slot: 10, Hash: 2})
+	require.Equal(t, health.PeerDiverged, right.Conditions()[0].Name)
+	require.NotContains(t, right.Conditions()[0].What, "serves")
+	require.NotContains(t, health.PeerDiverged.New().What, "serves")
+
+	wrong := checkerOfThree()
+	wrong.OnStateReport(2, &frame.StateReport{Slot: 10, Hash: 2})
+	wrong.OnStateReport(3, &frame.StateReport{Slot: 10, Hash: 2})
+	require.Contains(t, wrong.Conditions()[0].What, "serves no clients")
+}
+
+func TestEveryRemedyForAnOutvotedNodeKeepsItsDirectory(t *testing.T) {
+	all := health.Set{health.Diverged.New(), health.PeerDiverged.New()}
+	for _, voters := range []paxos.NodeSet{0b0010, 0b1110} {
+		k := checkerOfThree()
+		k.voters = voters
+		k.verdict.inForce.Store(true)
+		all.Add(k.Conditions()...)
+	}
+	require.Len(t, all, 4)
+	for _, c := range all {
+		for _, hasLeader := range []bool{false, true} {
+			require.Regexp(t, "(?i)keep its (old )?directory", c.At(1, hasLeader).Do)
+		}
+	}
 }

@@ -85,7 +85,9 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 			out = append(out, m)
 		}
 		if connected := disk.ID(p.DiskOf(id)); m.Life != 0 && m.Up && connected != m.Disk {
-			m.Disk, m.Life = connected, 0 // a different disk is connected under the voter's number
+			// A different disk is connected under the voter's number.
+			m.Disk = connected
+			m.Life = 0
 			out = append(out, m)
 			out[len(out)-2].Up = false
 		}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/storage"
@@ -51,7 +52,7 @@ func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
 		return
 	}
 	r.storage = s
-	r.saved, _ = storage.LoadFacts[savedResults](s.SideFiles, storage.ResultsFile)
+	r.saved, _ = storage.LoadFacts[savedResults](s.SideFiles, datafile.Results)
 }
 
 // Trust lets the node save its results. A directory of an earlier release must wait until the peers
@@ -213,7 +214,8 @@ func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 			r.saved.Digest = digest
 		}
 	}
-	s.SideFiles.Set(storage.ResultsFile, storage.EncodeFacts(s.Log.ID(), r.saved))
+
+	s.SideFiles.Set(datafile.Results, storage.EncodeFacts(s.Log.ID(), r.saved))
 }
 
 // checksToTrustHashes is the number of checks in which a peer can send all the digests that it has.

@@ -132,7 +132,9 @@ func (r *Results) OnHello(id paxos.NodeID, process uint64) {
 	if c.processID != process {
 		*c = digestComparison{processID: process}
 	}
-	c.quietSends, c.repeatedAt = 0, 0 // the previous connection may have lost a note
+	// The previous connection may have lost a note.
+	c.quietSends = 0
+	c.repeatedAt = 0
 }
 
 // Due reports whether a full note is waiting, so that Send should be called ahead of its period.

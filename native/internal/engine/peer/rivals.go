@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
@@ -132,7 +133,7 @@ func (rs *Rivals) OnHello(id paxos.NodeID) { rs.met[id] = rivalContact{} }
 func (rs *Rivals) EndProbation() (done bool) {
 	rs.probation = storage.Probation{}
 	rs.storage.SaveProbation(rs.probation)
-	return rs.storage.SideFiles.IsDurable(storage.ProbationFile) && !rs.Stopped()
+	return rs.storage.SideFiles.IsDurable(datafile.Probation) && !rs.Stopped()
 }
 
 // Work is called in each turn while the replica is open. It reports whether the node has just
@@ -190,9 +191,9 @@ func (rs *Rivals) enforce() (changed bool) {
 	switch {
 	case stop == rs.Stopped():
 		return false
-	case stop && (files.IsDurable(storage.RivalFile) || rs.loopTurn.Now >= rs.stopAt):
+	case stop && (files.IsDurable(datafile.Rival) || rs.loopTurn.Now >= rs.stopAt):
 		rs.cfg.Logger.Error(rs.stopCondition().At(rs.cfg.Node, true).String())
-	case !stop && files.IsDurable(storage.ProbationFile):
+	case !stop && files.IsDurable(datafile.Probation):
 		rs.cfg.Logger.Warn("this node serves clients again, and no rival will stop it")
 	default:
 		return false

@@ -6,10 +6,11 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// verdictFileContent is the content of storage.VerdictFile, in JSON.
+// verdictFileContent is the content of datafile.Verdict, in JSON.
 type verdictFileContent struct {
 	Version  int           `json:"version"`
 	Slot     paxos.Slot    `json:"slot"`     // the states differed after this slot
@@ -34,7 +35,7 @@ type verdict struct {
 // load reads the file at startup. A file that is unreadable or damaged still counts.
 func (v *verdict) load(s *storage.Storage) {
 	v.files = s.SideFiles
-	b, err := v.files.Load(storage.VerdictFile)
+	b, err := v.files.Load(datafile.Verdict)
 	if disk.Missing(err) {
 		return
 	}
@@ -50,7 +51,7 @@ func (v *verdict) save() {
 	if v.inForce.Load() {
 		b, _ = json.Marshal(v.verdictFileContent) // it cannot fail for this type
 	}
-	v.files.Set(storage.VerdictFile, b)
+	v.files.Set(datafile.Verdict, b)
 }
 
 // updateVerdict takes this node out of service if a majority differs from it, and puts it back once

@@ -104,7 +104,9 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	all := member.ParsePlans(memo)
 	id, url := all.Witness()
 	if p.duplicateDiskReason != "" {
-		id, url = 0, "" // a copied data directory must not form a quorum with the witness
+		// A copied data directory must not form a quorum with the witness.
+		id = 0
+		url = ""
 	}
 
 	w := p.witness
@@ -233,9 +235,14 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 
 // fillMemberInfo fills in the witness-specific fields of m.
 func (w *witnessConn) fillMemberInfo(m *Member) {
-	m.Witness, m.PeerAddress, m.Note = true, w.url, w.condition.String()
-	m.HTTPAddress, m.ClientURLs = "", nil // left over from an earlier node with this number
-	m.Up, m.Behind = w.diskID.IsWitness() && w.diskID == paxos.DiskID(m.Disk), -1
+	m.Witness = true
+	m.PeerAddress = w.url
+	m.Note = w.condition.String()
+	// The addresses are left over from an earlier node with this number.
+	m.HTTPAddress = ""
+	m.ClientURLs = nil
+	m.Up = w.diskID.IsWitness() && w.diskID == paxos.DiskID(m.Disk)
+	m.Behind = -1
 }
 
 // Compose calls member.Cluster.Compose with this node's view of the cluster.

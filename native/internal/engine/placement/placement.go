@@ -1,6 +1,7 @@
 // Package placement decides when a working leader hands over, and to which node. It does so if its
-// disk fails, if its state machine is stuck, or if a node with a higher priority has proved stable.
-// It also decides when the leader gives the vote of a lost disk to a new one.
+// disk fails, if its links are slow, if its state machine is stuck, or if a node with a higher
+// priority has proved stable. It also decides when the leader gives the vote of a lost disk to a
+// new one.
 //
 // Elections ignore all of this, so that a cluster without a leader gets one as soon as it can. No
 // decision here affects safety. The package does no I/O and reads no clock.
@@ -17,6 +18,20 @@
 //   - It is stopping.
 //   - Its disk has stalled or is nearly full, and the others can continue without it.
 //   - It has left committed commands unapplied for 3 s, and another voter is faster.
+//   - It has lacked good links to a quorum for 5 s, while another voter has had them.
+//
+// A link is good if both of its ends measure a round trip of at most half an election timeout. The
+// 5 s grow in proportion to an election timeout of over a second. A witness does not count, so a
+// cluster that has one never moves its leader for this reason. The successor is a healthy voter if
+// there is one, and never one that is known to have a wrong state or a full or failing disk.
+//
+// A leader may fill its links itself, as its successor would. It therefore waits 24 times as long
+// while it sends over 64 KiB a second, and over twice as much as when its links were last clear.
+// They are clear while a round trip to some peer takes at most an eighth of an election timeout.
+//
+// The next leader keeps slow links for at least ten election timeouts, and at least 5 s. That pause
+// doubles with each slow leader, up to about 11 minutes by default. It starts over once no leader
+// has been slow for that long.
 //
 // # Replacing a lost disk
 //
@@ -49,6 +64,7 @@ type Reason string
 // The reasons for a hand-over.
 const (
 	BadDisk      Reason = "of a disk problem"
+	SlowLinks    Reason = "this node's links are slow"
 	StuckMachine Reason = "the state machine is stuck"
 	Outranked    Reason = "another node has a higher priority"
 )
@@ -65,6 +81,17 @@ type View struct {
 	Prefixes   [paxos.MaxNodes]paxos.Slot
 	Reaches    paxos.NodeSet // the voters to which this node has a good link
 	LowDisk    paxos.NodeSet // the peers that lack disk space
+	Unfit      paxos.NodeSet // the peers that have a wrong state or a failing disk, or are leaving
+	// Heard is like Candidates, but also has the voters that are connected only for data.
+	Heard paxos.NodeSet
+
+	// Voters are those of the configuration in effect, except witnesses. Prepare and Accept are the
+	// sizes of its quorums.
+	Voters          paxos.NodeSet
+	Prepare, Accept int
+
+	SentBytes         uint64     // the total that this node has sent to its peers
+	ShortestRoundTrip paxos.Time // to any connected peer; 0 if none is known
 
 	Healthy    bool // nothing speaks against this node as the leader, or as a new voter
 	LacksSpace bool // this node is low on disk space, and the others can do without it
@@ -95,6 +122,7 @@ type Policy struct {
 	announceManualLeaderUntil paxos.Time   // until then, this node tells its peers of the choice
 	leadsByManualChoice       bool         // this node leads by an operator's choice
 
+	linkObserver
 	diskObserver
 }
 
@@ -126,7 +154,11 @@ func (t *slotLagTimer) update(now paxos.Time, back, front paxos.Slot) {
 // New returns the policy of a node. A disk that has been absent for autoReplace may be replaced,
 // unless that is 0.
 func New(node paxos.NodeID, priority uint8, election, autoReplace time.Duration) *Policy {
-	return &Policy{node: node, priority: priority, leader: paxos.NoNode,
+	return &Policy{
+		node:            node,
+		priority:        priority,
+		leader:          paxos.NoNode,
+		linkObserver:    newLinkObserver(election),
 		diskObserver:    diskObserver{requiredAbsence: paxos.Time(autoReplace)},
 		probationPeriod: paxos.Time(max(10*election, 5*time.Second)),
 		maxReportDelay:  paxos.Time(election) + 2*base.StatusPeriod,
@@ -210,12 +242,17 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 
 	var among paxos.NodeSet
 	var why Reason
+	betterLinked := p.betterLinkedSuccessors(v)
 	switch {
 	case v.LacksSpace:
 		among = v.Candidates &^ v.LowDisk
 		why = BadDisk
 	case v.DiskFails:
-		among, why = v.Candidates, BadDisk
+		among = v.Candidates
+		why = BadDisk
+	case betterLinked != 0:
+		among = betterLinked
+		why = SlowLinks
 	case v.Stuck:
 		// A slow command delays every machine alike. Handing over helps only if another machine has
 		// been ahead for some time.
@@ -256,6 +293,7 @@ func (p *Policy) observeClusterState(v *View) {
 			n.lastUnreadyAt = v.Now
 		}
 	}
+	p.observeLinks(v)
 }
 
 func (p *Policy) trackLeaderTenure(now paxos.Time, id paxos.NodeID) {
@@ -268,6 +306,7 @@ func (p *Policy) trackLeaderTenure(now paxos.Time, id paxos.NodeID) {
 		if p.leader == p.node {
 			p.manualChoiceExpiresAt = 0
 		}
+		p.endTerm(now)
 		p.leader = id
 		p.leaderSince = now
 		n.numShortTerms = min(n.numShortTerms+1, maxReadinessWaitDoublings)
@@ -326,11 +365,12 @@ func (p *Policy) bestCandidate(v *View, among paxos.NodeSet) paxos.NodeID {
 
 // candidateRank returns a peer's priority as far as the peer can be trusted with the leadership.
 func (p *Policy) candidateRank(v *View, id paxos.NodeID) int {
+	// No peer looks ready over slow links, but that is not the peer's fault.
+	ready := p.isPeerReadyToLead(v, id) || p.advantages[id] >= p.requiredAdvantage
 	switch {
 	case !p.isPeerWillingToLead(v, id):
 		return -1
-	case p.isPeerReadyToLead(v, id) &&
-		(p.peers[id].numShortTerms <= 1 || p.hasBeenReadyLongEnough(v, id)):
+	case ready && (p.peers[id].numShortTerms <= 1 || p.hasBeenReadyLongEnough(v, id)):
 		return int(p.Priority(id))
 	}
 	return 0

@@ -119,7 +119,8 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 // noteApplied adds a command to the batch, and ends the batch if it is full.
 func (m *Machine) noteApplied(size int) {
 	b := &m.uncommitted
-	b.commands, b.bytes = b.commands+1, b.bytes+size
+	b.commands++
+	b.bytes += size
 	if b.commands >= maxBatchCommands || b.bytes >= maxBatchBytes {
 		m.commitBatch(m.metadata.applied)
 	}

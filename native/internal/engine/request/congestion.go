@@ -95,8 +95,11 @@ func (w *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes 
 	}
 	b := &w.inFlight[len(w.inFlight)-1]
 	bytes += windowOverheadBytes
-	b.lastNumber, b.bytes, b.commands = max(b.lastNumber, number), b.bytes+bytes, b.commands+1
-	w.inFlightBytes, w.inFlightCommands = w.inFlightBytes+bytes, w.inFlightCommands+1
+	b.lastNumber = max(b.lastNumber, number)
+	b.bytes += bytes
+	b.commands++
+	w.inFlightBytes += bytes
+	w.inFlightCommands++
 }
 
 // noteTarget records the time within which a new command should finish once it has been sent.
@@ -105,7 +108,9 @@ func (w *congestionWindow) noteTarget(now, target paxos.Time) {
 		w.target = target
 		w.targetAt = now
 	} else if now-w.targetAt > unusedWindowTime {
-		w.target, w.targetAt = min(target, 2*w.target), now // a jump would release a burst
+		// At most double the target, because a jump would release a burst.
+		w.target = min(target, 2*w.target)
+		w.targetAt = now
 	}
 }
 
@@ -167,13 +172,15 @@ func (w *congestionWindow) noteCommandDropped(number uint64, bytes int) {
 		return
 	}
 	bytes = min(bytes+windowOverheadBytes, w.inFlight[i].bytes)
-	w.inFlightBytes, w.inFlightCommands = w.inFlightBytes-bytes, w.inFlightCommands-1
+	w.inFlightBytes -= bytes
+	w.inFlightCommands--
 	for j := range w.inFlight[i+1:] {
 		later := &w.inFlight[i+1+j]
 		later.priorBytes = max(later.priorBytes-bytes, 0)
 	}
 	b := &w.inFlight[i]
-	b.bytes, b.commands = b.bytes-bytes, b.commands-1
+	b.bytes -= bytes
+	b.commands--
 	if b.commands == 0 {
 		w.inFlightBytes -= b.bytes
 		w.inFlight = slices.Delete(w.inFlight, i, i+1)
@@ -212,7 +219,8 @@ func (w *workLimit) allows(now, work paxos.Time) bool {
 
 func (w *workLimit) noteCommandSent(now paxos.Time, seq uint64, work paxos.Time) {
 	if work != 0 {
-		w.inFlight, w.lastSeq = w.inFlight+work, seq
+		w.inFlight += work
+		w.lastSeq = seq
 		w.lostAt = now + paxos.Time(base.ResendAfter) + 4*w.inFlight
 	}
 }

@@ -90,7 +90,8 @@ func (q *fairQueue) addFromClient(p *Proposal, connection any) {
 	if len(q.turns) == 0 {
 		q.served[0] = max(q.served[0], q.lastServed)
 	}
-	q.count, q.clientBytes = q.count+1, q.clientBytes+p.memory()
+	q.count++
+	q.clientBytes = q.clientBytes + p.memory()
 	if l := q.clients[connection]; l != nil {
 		l.push(p)
 		return

@@ -6,12 +6,13 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// incompleteMarkerText is the content of storage.IncompleteFile. Releases up to 0.5 write version
+// incompleteMarkerText is the content of datafile.Incomplete. Releases up to 0.5 write version
 // 1, and check just whether the file exists.
 const incompleteMarkerText = "synod incomplete 2\n" +
 	"This directory has not held the whole state of its cluster yet.\n"
@@ -55,9 +56,9 @@ func (r *Readiness) Load(isNew bool) error {
 	files := r.storage.SideFiles
 	r.fresh = isNew
 	if isNew {
-		return files.WriteNow(storage.IncompleteFile, []byte(incompleteMarkerText))
+		return files.WriteNow(datafile.Incomplete, []byte(incompleteMarkerText))
 	}
-	b, err := files.Load(storage.IncompleteFile)
+	b, err := files.Load(datafile.Incomplete)
 	if errors.Is(err, fs.ErrNotExist) { // complete, or written by a version without this file
 		close(r.ready)
 		return nil
@@ -76,7 +77,7 @@ func (r *Readiness) Check() (reached bool) {
 	case r.caughtUp.Load():
 		if r.catchUpLSN != 0 && r.replica.Durable() >= r.catchUpLSN {
 			r.catchUpLSN = 0
-			files.Set(storage.IncompleteFile, nil)
+			files.Set(datafile.Incomplete, nil)
 		}
 	case r.catchUpRead != nil && r.catchUpRead.ended:
 		r.caughtUp.Store(r.catchUpRead.err == nil)

@@ -32,6 +32,7 @@ type Files struct {
 	skippedSnapshotSlots []paxos.Slot // the snapshots that Recover skipped
 	damageErr            error        // what was wrong with them
 	foundUnreadable      bool
+	accessErr            error
 	unreadSlots          []paxos.Slot // those that it skipped because a system call failed
 
 	holdsExports     bool // see NewExports
@@ -280,6 +281,7 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 	f.damageErr = nil
 	f.foundUnreadable = false
 	f.unreadSlots = nil
+	f.accessErr = nil
 	f.inventory.Store(new(Inventory))
 
 	all, err := f.dir.List()
@@ -306,6 +308,10 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 		if errors.As(err, new(syscall.Errno)) {
 			f.unreadSlots = append(f.unreadSlots, paxos.Slot(number))
 		}
+		if isAccessError(err) {
+			unread := fmt.Errorf("%s cannot be read: %w", disk.SnapshotName(number), err)
+			f.accessErr = errors.Join(f.accessErr, unread)
+		}
 		f.foundUnreadable = f.foundUnreadable || err != nil
 
 		if err == nil {
@@ -331,7 +337,22 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 	return nil, nil
 }
 
+// Inaccessible returns the errors of those snapshots that Recover skipped for a reason that says
+// nothing about their contents, such as a lack of file descriptors. It may return nil.
+func (f *Files) Inaccessible() error { return f.accessErr }
+
+// isAccessError reports whether a system call has failed with an error that package disk does not
+// count as damage.
+func isAccessError(err error) bool {
+	return errors.As(err, new(syscall.Errno)) && !errors.As(err, new(*disk.CorruptError)) &&
+		!disk.Missing(err)
+}
+
 func (f *Files) logDamage(err error) {
+	if isAccessError(err) {
+		f.cfg.Logger.Error("a snapshot cannot be read", "dir", f.cfg.Dir, "err", err)
+		return
+	}
 	f.cfg.Logger.Error("a snapshot is damaged", "dir", f.cfg.Dir, "err", DescribeDamage(err))
 }
 

@@ -60,7 +60,12 @@ func (r *Reporter) NextUpdate() <-chan struct{} {
 
 // Report returns the node's own report.
 func (s *Status) Report() *health.Report {
-	return &health.Report{Node: s.Node, Conditions: s.Conditions, Links: s.Links}
+	return &health.Report{
+		Node:       s.Node,
+		Conditions: s.Conditions,
+		Links:      s.Links,
+		SlowLinks:  s.SlowLinks,
+	}
 }
 
 // Observed returns the cluster as this node sees it, from the reports that its peers send.

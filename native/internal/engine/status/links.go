@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -17,6 +18,12 @@ const (
 	brokenAfter = 3 * time.Second
 )
 
+// slowAfter is how long a link must have been slow to be reported. One slow ping is not enough.
+const slowAfter = 2 * paxos.Time(wire.DefaultPingEvery)
+
+// failedLookupText is a part of the error of a dial that has failed to look up a name.
+const failedLookupText = "dial tcp: lookup "
+
 // linkTracker holds the evidence about the peers and the links to them.
 type linkTracker struct {
 	runningSince, checkedAt paxos.Time
@@ -25,6 +32,7 @@ type linkTracker struct {
 
 type peerContact struct {
 	heardAt, connectedAt, reportedAt paxos.Time // 0 means never
+	slowSince                        paxos.Time // 0 unless the last ping was slow
 	report                           frame.HealthReport
 	process                          uint64 // the sender of the report
 	clockLead                        time.Duration
@@ -67,8 +75,12 @@ func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l 
 	l.Fresh = r.within(k.runningSince, brokenAfter)
 
 	for i := range all {
-		if id := paxos.NodeID(all[i].Node); all[i].Up && all[i].Data {
-			k.contacts[id].connectedAt, l.Connected = now, l.Connected.With(id)
+		id := paxos.NodeID(all[i].Node)
+		if all[i].Up && all[i].Data {
+			k.contacts[id].connectedAt = now
+			l.Connected = l.Connected.With(id)
+		} else if strings.Contains(all[i].Why, failedLookupText) {
+			l.Unresolved = l.Unresolved.With(id)
 		}
 	}
 
@@ -96,6 +108,24 @@ func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l 
 	return l
 }
 
+// surveySlowLinks returns the links over which this node's pings keep being slow.
+func (r *Reporter) surveySlowLinks(all []wire.PeerStatus) (slow []health.SlowLink) {
+	now := r.loopTurn.Now
+	for i := range all {
+		id := paxos.NodeID(all[i].Node)
+		roundTrip := all[i].RTT
+		switch c := &r.links.contacts[id]; {
+		case !all[i].Up || roundTrip <= r.cfg.MaxGoodRoundTrip():
+			c.slowSince = 0
+		case c.slowSince == 0:
+			c.slowSince = now
+		case now-c.slowSince >= slowAfter:
+			slow = append(slow, health.SlowLink{To: id, RoundTripMS: roundTrip.Milliseconds()})
+		}
+	}
+	return slow
+}
+
 // isCurrent reports whether a peer's latest report is recent, and from its present process.
 func (r *Reporter) isCurrent(id paxos.NodeID) bool {
 	c := &r.links.contacts[id]
@@ -104,15 +134,31 @@ func (r *Reporter) isCurrent(id paxos.NodeID) bool {
 
 func (r *Reporter) peerReports() (all []health.Report) {
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if h := &r.links.contacts[id].report; r.isCurrent(id) {
-			report := health.Report{Node: id, Links: h.Links}
-			for _, name := range h.Conditions {
-				report.Conditions.Add(health.Name(name).New())
-			}
-			all = append(all, report)
+		if c := &r.links.contacts[id]; r.isCurrent(id) {
+			all = append(all,
+				health.Report{Node: id, Links: c.report.Links, Conditions: c.conditions()})
 		}
 	}
 	return all
+}
+
+func (c *peerContact) conditions() (set health.Set) {
+	for _, name := range c.report.Conditions {
+		set.Add(health.Name(name).New())
+	}
+	return set
+}
+
+// UnfitPeers returns the peers whose last report, however old, says that they must not lead or
+// cannot write their logs.
+func (r *Reporter) UnfitPeers() (unfit paxos.NodeSet) {
+	for id := range paxos.NodeID(paxos.MaxNodes) {
+		set := r.links.contacts[id].conditions()
+		if set.Fails(health.Leads|health.Writes) || set.Has(health.DiskStalled) {
+			unfit = unfit.With(id)
+		}
+	}
+	return unfit
 }
 
 // linkConditions returns the conditions of this node's own links.

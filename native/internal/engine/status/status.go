@@ -53,6 +53,7 @@ type Status struct {
 	// Conditions holds only those of the event loop, unless the status comes from Health.
 	Conditions  health.Set
 	Links       health.Links
+	SlowLinks   []health.SlowLink
 	PeerReports []health.Report
 
 	// These are from the machine's Summary.
@@ -249,8 +250,11 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	overload := r.counters.Refusals.Report(r.loopTurn.Now, r.cfg.Logger)
 
 	r.mu.Lock()
-	r.lastStatus.Members, r.lastStatus.Overload = members, overload
-	r.lastStatus.Links, r.lastStatus.PeerReports = r.surveyLinks(all, members), r.peerReports()
+	r.lastStatus.Members = members
+	r.lastStatus.Overload = overload
+	r.lastStatus.Links = r.surveyLinks(all, members)
+	r.lastStatus.PeerReports = r.peerReports()
+	r.lastStatus.SlowLinks = r.surveySlowLinks(all)
 	r.lastStatus.LogBytes = r.storage.Journal.Bytes()
 	r.lastStatus.OtherStores = r.hashChecker.Differing()
 	r.lastStatus.WrongStores = r.hashChecker.Wrong()

@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
@@ -20,7 +21,7 @@ type emulatedRaftTerm struct {
 	durableRound uint64    // the round of a promise that is durable
 	pendingRound uint64    // the promised round at the last call of update
 	pendingLSN   paxos.LSN // the promise of pendingRound is durable once this log record is
-	savedRound   uint64    // the round last written, or being written, to storage.TermFile
+	savedRound   uint64    // the round last written, or being written, to datafile.Term
 }
 
 func encodeRaftTermFile(round uint64) []byte {
@@ -46,15 +47,15 @@ func (t *emulatedRaftTerm) update(r recording.State, leader uint64, s *storage.S
 		t.reportedRound = leader
 	case leader > t.savedRound && leader > r.Promised().Round():
 		t.savedRound = leader
-		s.SideFiles.Set(storage.TermFile, encodeRaftTermFile(leader))
+		s.SideFiles.Set(datafile.Term, encodeRaftTermFile(leader))
 		s.SideFiles.Work()
-	case leader == t.savedRound && s.SideFiles.IsDurable(storage.TermFile):
+	case leader == t.savedRound && s.SideFiles.IsDurable(datafile.Term):
 		t.reportedRound = leader
 	}
 }
 
 func loadRaftTerm(s *storage.Storage) (round uint64) {
-	b, _ := s.SideFiles.Load(storage.TermFile) // without the file, the promise is all that is known
+	b, _ := s.SideFiles.Load(datafile.Term) // without the file, the promise is all that is known
 	if _, err := fmt.Sscanf(string(b), "synod term 1\n%d", &round); err != nil ||
 		string(b) != string(encodeRaftTermFile(round)) {
 		return 0

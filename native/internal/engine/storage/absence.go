@@ -31,7 +31,8 @@ func (a *absentVoters) noteConnections(s *Storage, connected paxos.NodeSet) {
 	}
 
 	m := s.replica.Members()
-	a.nodes = (a.nodes | a.connected&^connected) & m.Voters() &^ m.Witnesses()
+	disconnected := a.connected &^ connected
+	a.nodes = (a.nodes | disconnected) & m.Voters() &^ m.Witnesses()
 	a.connected = connected
 }
 

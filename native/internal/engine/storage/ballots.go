@@ -39,8 +39,10 @@ func (bs *ballotsBySlot) set(span paxos.Span, b paxos.Ballot) {
 	if next := bs.at(span.Hi); next != b {
 		runs = append(runs, ballotSlotRange{span.Hi, next})
 	}
-	*bs = slices.Replace(*bs, bs.indexOfRangeAfterSlot(span.Lo-1),
-		bs.indexOfRangeAfterSlot(span.Hi), runs...)
+
+	from := bs.indexOfRangeAfterSlot(span.Lo - 1)
+	to := bs.indexOfRangeAfterSlot(span.Hi)
+	*bs = slices.Replace(*bs, from, to, runs...)
 }
 
 // addRecord gives the slots of a record its ballot, or paxos.Certain if the entries arrived as

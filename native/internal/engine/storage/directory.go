@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -21,8 +22,9 @@ type directoryLoss struct {
 
 var (
 	directoryVanished = &directoryLoss{
-		errors.New("the data directory has been deleted, moved, replaced or unmounted"),
-		"it resumes if you put the same directory back. " + backupAdvice}
+		errors.New("the data directory has been deleted, moved, replaced or unmounted, or cannot be looked up"),
+		"it resumes once the same directory is back in place. " + backupAdvice,
+	}
 	directoryOccupied = &directoryLoss{
 		errors.New("the data directory or its file DISK has been replaced with another disk's"),
 		"if you have moved this node's data back, restart the node once all files are there. " +
@@ -44,11 +46,15 @@ func (s *Storage) lacksDirectory() bool { return s.directoryLoss.Load() != nil }
 
 // explainDirectoryLoss finds out why disk.Log.CheckDirectory has failed. It blocks on the disk.
 func (s *Storage) explainDirectoryLoss() *directoryLoss {
-	read, name := os.ReadFile, filepath.Join(s.cfg.Dir, "DISK")
+	read := os.ReadFile
+	name := filepath.Join(s.cfg.Dir, datafile.Manifest)
 	if s.cfg.Files != nil {
-		read, name = s.cfg.Files.ReadFile, "DISK"
+		read = s.cfg.Files.ReadFile
+		name = datafile.Manifest
 	}
-	switch manifest, err := read(name); {
+
+	manifest, err := read(name)
+	switch {
 	case NamesOtherDisk(manifest, s.Log.ID().String()):
 		return directoryOccupied
 	case errors.Is(err, fs.ErrPermission):

@@ -84,9 +84,11 @@ func (es *Exports) newestSnapshotCoveringSlot(slot paxos.Slot) *exportedSnapshot
 // notePeerNeedsSlot records that a peer lacks a slot that the log cannot supply.
 func (es *Exports) notePeerNeedsSlot(lacks paxos.Slot) {
 	// A file is of little use once the log that follows it is gone, but a transfer may finish.
-	e, now := es.newestSnapshotCoveringSlot(lacks), es.storage.loopTurn.Now
-	if e != nil &&
-		(e.slot >= es.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
+	e := es.newestSnapshotCoveringSlot(lacks)
+	now := es.storage.loopTurn.Now
+	useful := e != nil &&
+		(e.slot >= es.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime)
+	if useful {
 		e.keepUntil = now + peerRetentionPeriod
 	} else if !es.writingFile && now >= es.retryAt && lacks <= es.storage.applyQueue.Applied {
 		es.peerNeedsNewerSnapshot = true
@@ -117,8 +119,8 @@ func (es *Exports) logRetentionSlot() paxos.Slot {
 	if es.writingFile {
 		return es.minPendingSlot
 	}
-	if e := es.newestSnapshotCoveringSlot(0); e != nil &&
-		es.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
+	e := es.newestSnapshotCoveringSlot(0)
+	if e != nil && es.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
 		return e.slot
 	}
 	return paxos.Forever

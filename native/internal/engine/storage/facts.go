@@ -21,8 +21,12 @@ type factsFile[T any] struct {
 
 // EncodeFacts returns the content of a file that holds data, and belongs to the given disk.
 func EncodeFacts[T any](disk [16]byte, data T) []byte {
-	b, err := json.Marshal(factsFile[T]{factsFileVersion, hex.EncodeToString(disk[:]), data,
-		Checksum(data)})
+	b, err := json.Marshal(factsFile[T]{
+		Version: factsFileVersion,
+		Disk:    hex.EncodeToString(disk[:]),
+		Data:    data,
+		Sum:     Checksum(data),
+	})
 	if err != nil {
 		panic(err) // numbers and strings can always be encoded
 	}
@@ -32,9 +36,11 @@ func EncodeFacts[T any](disk [16]byte, data T) []byte {
 // DecodeFacts decodes the result of EncodeFacts. With an error, it returns the zero value.
 func DecodeFacts[T any](disk [16]byte, b []byte) (data T, err error) {
 	var f factsFile[T]
-	switch err := json.Unmarshal(b, &f); {
-	case err != nil:
+	if err := json.Unmarshal(b, &f); err != nil {
 		return data, err
+	}
+
+	switch {
 	case f.Version != factsFileVersion:
 		return data, fmt.Errorf("it has version %d, expected %d", f.Version, factsFileVersion)
 	case f.Disk != hex.EncodeToString(disk[:]):

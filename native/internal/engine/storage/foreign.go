@@ -102,7 +102,9 @@ func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *dis
 	if i := slices.IndexFunc(snapshots, o.Recognizes); i >= 0 {
 		err = r.Replay(&snapshots[i].Record)
 	}
-	for era := paxos.Era(0); err == nil; {
+
+	var era paxos.Era
+	for err == nil {
 		if newest := r.Era(); newest.Era != era {
 			era = newest.Era
 			o = o.WithMembers(&newest.Members)
@@ -114,10 +116,15 @@ func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *dis
 		}
 
 		var e paxos.Entry
-		if e, err = v.Entry(slot); err == nil {
-			err = r.Replay(&paxos.Record{Kind: paxos.Chosen,
-				Span: paxos.Span{Lo: slot, Hi: slot + 1}, Entries: []paxos.Entry{e}})
+		e, err = v.Entry(slot)
+		if err == nil {
+			err = r.Replay(&paxos.Record{
+				Kind:    paxos.Chosen,
+				Span:    paxos.Span{Lo: slot, Hi: slot + 1},
+				Entries: []paxos.Entry{e},
+			})
 			for r.Drain().More {
+				// Only the replica's state is needed, so discard its output.
 			}
 			r.Applied(slot)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // This file handles the gaps in a log of which the summaries say nothing, usually because an
@@ -33,9 +34,12 @@ func (sv *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) er
 	}
 
 	if n := len(history.Writers); n > 0 && history.Writers[n-1].After > status.Durable {
-		return &disk.CorruptError{File: log.Segments()[status.Files-1].Name, What: fmt.Sprintf(
-			"the log ends with record %d, but %s says that it had record %d", status.Durable,
-			WritersFile, history.Writers[n-1].After)}
+		return &disk.CorruptError{
+			File: log.Segments()[status.Files-1].Name,
+			What: fmt.Sprintf(
+				"the log ends with record %d, but %s says that it had record %d", status.Durable,
+				datafile.Writers, history.Writers[n-1].After),
+		}
 	}
 	return status.LostEnd
 }
@@ -50,8 +54,9 @@ func (sv *Survey) clampLogSummaryLSN(f *logSummary, end paxos.LSN) {
 	}
 
 	// If the log has not grown back to its old length, the last gap is just the part that was cut.
-	if n := len(sv.lostRanges); n > 0 && f.lastLSN == sv.expectedLog.lastLSN &&
-		sv.lostRanges[n-1].Next == uint64(f.lastLSN)+1 {
+	n := len(sv.lostRanges)
+	endsInGap := n > 0 && sv.lostRanges[n-1].Next == uint64(f.lastLSN)+1
+	if endsInGap && f.lastLSN == sv.expectedLog.lastLSN {
 		sv.lostRanges = sv.lostRanges[:n-1]
 	}
 	f.lastLSN = end
@@ -88,7 +93,8 @@ func (sv *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
 		g := &sv.lostRanges[i]
 		for s := max(g.priorChosenPrefix, k.truncatedUpTo) + 1; s <= g.maxSlot; s++ {
 			// A record after the gap replaces whatever was lost.
-			if uint64(sv.slotIndex.Of(s)) >= g.Next || sources[0].includesLogGapForSlot(g, s) ||
+			replaced := uint64(sv.slotIndex.Of(s)) >= g.Next
+			if replaced || sources[0].includesLogGapForSlot(g, s) ||
 				sources[1].includesLogGapForSlot(g, s) {
 				continue
 			}
@@ -115,11 +121,12 @@ func (sv *Survey) reduceMaxSlotOfLogGap(g *logGap) {
 
 	first := max(g.priorChosenPrefix, sv.maxRemovedSlot, sv.expectedLog.truncatedUpTo) + 1
 	for s := first; s <= min(g.maxSlot, sv.expectedLog.chosenUpTo); s++ {
-		if sv.expectedLog.ballots.at(s) == 0 &&
-			!slices.ContainsFunc(sv.lostRanges, func(other logGap) bool {
-				// An installed snapshot, whose mark another gap may have held, also skips slots.
-				return other.First != g.First && other.priorChosenPrefix < s
-			}) {
+		// An installed snapshot, whose mark another gap may have held, also skips slots.
+		mayExplainSlot := func(other logGap) bool {
+			return other.First != g.First && other.priorChosenPrefix < s
+		}
+		hasNoRecord := sv.expectedLog.ballots.at(s) == 0
+		if hasNoRecord && !slices.ContainsFunc(sv.lostRanges, mayExplainSlot) {
 			g.maxSlot = min(g.maxSlot, s+paxos.Slot(most)-1)
 			return
 		}

@@ -36,9 +36,11 @@ var ErrOtherMachine = errors.New(
 	"it holds another kind of state machine: the directories of `synod serve` and those of programs built on package rsm are not interchangeable")
 
 func appendSegmentHeader(dst []byte, c *base.Config, top paxos.Slot, format []byte) []byte {
-	dst = append(append(dst, c.Codec.Format().Magic...), byte(c.Node))
+	dst = append(dst, c.Codec.Format().Magic...)
+	dst = append(dst, byte(c.Node))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(top))
-	dst = append(append(dst, byte(len(c.Cluster))), c.Cluster...)
+	dst = append(dst, byte(len(c.Cluster)))
+	dst = append(dst, c.Cluster...)
 	return append(dst, format...)
 }
 

@@ -37,9 +37,9 @@ func (d *legacyInstallDetector) inferSnapshotInstall(f *logSummary, rec *paxos.R
 	if from := d.writerHistory.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
 		return
 	}
-	if slices.ContainsFunc(d.writerHistory.Writers, func(w logWriterJSON) bool {
-		return w.After+1 == uint64(rec.LSN)
-	}) {
+
+	precedesRecord := func(w logWriterJSON) bool { return w.After+1 == uint64(rec.LSN) }
+	if slices.ContainsFunc(d.writerHistory.Writers, precedesRecord) {
 		d.ballotAtRestart = f.promised
 	}
 

@@ -346,7 +346,8 @@ func (j *Journal) mayWriteOpenFile() bool {
 
 // append appends records until an error occurs. After disk.ErrNoRoom it may be called again.
 func (j *Journal) append() error {
-	for w := &j.writingBatch; w.nextToAppend < len(w.records); w.dropNext() {
+	w := &j.writingBatch
+	for w.nextToAppend < len(w.records) {
 		rec := &w.records[w.nextToAppend]
 		lsn, err := j.log.Append(rec.data)
 		if err != nil {
@@ -358,6 +359,7 @@ func (j *Journal) append() error {
 			return fmt.Errorf("node: record %d became record %d of the log", rec.lsn, lsn)
 		}
 		j.maxSlot = rec.maxSlot
+		w.dropNext()
 	}
 	return nil
 }

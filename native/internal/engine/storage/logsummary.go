@@ -19,7 +19,7 @@ import (
 //	chosen            the chosen prefix
 //	floor             the log has no record left for any slot up to this one
 //	omitted           the ballots of the slots up to this one are left out
-//	process           the process that wrote the facts, as listed in WritersFile
+//	process           the process that wrote the facts, as listed in datafile.Writers
 //	n                 the number of runs
 //	n × slot, ballot  a run: its distance from the previous run, and the ballot from there on
 //
@@ -131,7 +131,8 @@ func (ls *logSummary) appendTo(dst []byte, maxRuns int) []byte {
 // parseLogSummary decodes a summary, and returns the bytes that follow the facts. If there is no
 // summary or it has another version, the result is the zero value, which describes an empty log.
 func parseLogSummary(s disk.Summary) (f logSummary, rest []byte) {
-	rest, valid := s.Data, true
+	rest = s.Data
+	valid := true
 	next := func() uint64 {
 		n, size := binary.Uvarint(rest)
 		rest = rest[max(size, 0):]
@@ -142,16 +143,22 @@ func parseLogSummary(s disk.Summary) (f logSummary, rest []byte) {
 	if next() != logSummaryVersion {
 		return logSummary{}, nil
 	}
-	f.lastLSN, f.promised = paxos.LSN(s.LSN), paxos.Ballot(next())
-	for _, slot := range [...]*paxos.Slot{&f.maxSlot, &f.chosenUpTo, &f.truncatedUpTo,
-		&f.ballotsOmittedUpTo} {
-		*slot = paxos.Slot(next())
-	}
+
+	f.lastLSN = paxos.LSN(s.LSN)
+	f.promised = paxos.Ballot(next())
+	f.maxSlot = paxos.Slot(next())
+	f.chosenUpTo = paxos.Slot(next())
+	f.truncatedUpTo = paxos.Slot(next())
+	f.ballotsOmittedUpTo = paxos.Slot(next())
 	f.writerProcess = next()
-	for n, previous := next(), paxos.Slot(0); n > 0 && valid; n-- {
+
+	previous := paxos.Slot(0)
+	for n := next(); n > 0 && valid; n-- {
 		from := previous + paxos.Slot(next())
-		f.ballots = append(f.ballots, ballotSlotRange{from, paxos.Ballot(next())})
-		valid, previous = valid && from > previous, from
+		ballot := paxos.Ballot(next())
+		f.ballots = append(f.ballots, ballotSlotRange{from, ballot})
+		valid = valid && from > previous
+		previous = from
 	}
 
 	if !valid || f.ballots.at(paxos.Forever) != 0 {

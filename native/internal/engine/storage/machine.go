@@ -5,17 +5,18 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
-// noteRestore creates or removes OverwritingFile. It blocks on the disk.
+// noteRestore creates or removes datafile.Overwriting. It blocks on the disk.
 func (s *Storage) noteRestore(running bool) error {
 	if running {
-		return s.Log.WriteFile(OverwritingFile, nil)
+		return s.Log.WriteFile(datafile.Overwriting, nil)
 	}
 	// A file that stays behind is removed at the next start.
-	_ = s.Log.RemoveFile(OverwritingFile)
+	_ = s.Log.RemoveFile(datafile.Overwriting)
 	return nil
 }
 
@@ -43,8 +44,10 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.machineSlotAtStart, s.LostData = h.Slot, nil
-	_, err = s.Log.ReadFile(OverwritingFile)
+	s.machineSlotAtStart = h.Slot
+	s.LostData = nil
+
+	_, err = s.Log.ReadFile(datafile.Overwriting)
 	interrupted := err == nil
 	if !interrupted && !disk.Missing(err) {
 		return nil, err
@@ -67,7 +70,8 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if state != nil && !state.Image.Checkpoint {
 		return state, nil
 	}
-	// The snapshot of that Restore may be lost too. Release 0.4 did not write OverwritingFile, so a
+
+	// The snapshot of that Restore may be lost too. Release 0.4 did not write datafile.Overwriting, so a
 	// lost snapshot also casts doubt on a machine without a bookmark.
 	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
 	missing := s.Survey.snapshotCoveringSlot(newest + 1)
@@ -108,7 +112,7 @@ func (s *Storage) foreignDataError(why error) error {
 func (s *Storage) AdmitMachine(alone bool) error {
 	if s.applyQueue.Disk == nil {
 		// The file of an abandoned move would later allow any database to be overwritten.
-		if _, err := s.Log.ReadFile(OverwritingFile); !disk.Missing(err) {
+		if _, err := s.Log.ReadFile(datafile.Overwriting); !disk.Missing(err) {
 			return s.noteRestore(false)
 		}
 		return nil

@@ -5,18 +5,19 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
 // An origin says that the log leads from a certain state of the user's machine to a snapshot. It is
-// the content of OriginFile, in the form of EncodeFacts.
+// the content of datafile.Origin, in the form of EncodeFacts.
 type origin struct {
 	State    uint64     `json:"state"` // see base.UserMachine.Origin
 	Snapshot paxos.Slot `json:"snapshot"`
 }
 
-// originSavingView writes the first snapshot's data and then OriginFile, so that no crash leaves a
+// originSavingView writes the first snapshot's data and then datafile.Origin, so that no crash leaves a
 // committed snapshot without that file.
 type originSavingView struct {
 	source  io.WriterTo
@@ -30,7 +31,7 @@ func (v originSavingView) WriteTo(w io.Writer) (int64, error) {
 	log := v.storage.Log
 	state := v.storage.cfg.Codec.(base.UserMachine).Origin()
 	if err == nil && state != 0 {
-		err = log.WriteFile(OriginFile, EncodeFacts(log.ID(), origin{state, v.slot}))
+		err = log.WriteFile(datafile.Origin, EncodeFacts(log.ID(), origin{state, v.slot}))
 	}
 	return n, err
 }
@@ -38,8 +39,8 @@ func (v originSavingView) WriteTo(w io.Writer) (int64, error) {
 // forgetOrigin makes the next start use a snapshot. It blocks on the disk.
 func (s *Storage) forgetOrigin() error {
 	if _, ok := s.cfg.Codec.(base.UserMachine); ok {
-		if _, err := s.Log.ReadFile(OriginFile); !disk.Missing(err) {
-			return s.Log.RemoveFile(OriginFile)
+		if _, err := s.Log.ReadFile(datafile.Origin); !disk.Missing(err) {
+			return s.Log.RemoveFile(datafile.Origin)
 		}
 	}
 	return nil
@@ -77,7 +78,7 @@ func (s *Storage) needsSnapshot(start *snapshot.State) bool {
 // isAtOriginOf reports whether the log leads from the state of the base.UserMachine to the snapshot
 // of the given slot.
 func (s *Storage) isAtOriginOf(slot paxos.Slot) bool {
-	b, _ := s.Log.ReadFile(OriginFile)
+	b, _ := s.Log.ReadFile(datafile.Origin)
 	saved, err := DecodeFacts[origin](s.Log.ID(), b)
 	if err != nil || saved.Snapshot != slot {
 		return false

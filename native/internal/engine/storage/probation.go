@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A Rival is a node of another cluster with the same name.
@@ -13,24 +14,24 @@ type Rival struct {
 	Cluster string       `json:"cluster"` // the first 8 bytes of its ID, in hexadecimal
 }
 
-// Probation is the content of ProbationFile and RivalFile, which both have the form of EncodeFacts.
+// Probation is the content of datafile.Probation and datafile.Rival, which both have the form of EncodeFacts.
 // With the zero value, neither exists.
 type Probation struct {
 	Active    bool
 	Served    time.Duration
-	StoppedBy *Rival // it points to the zero value if RivalFile is damaged
+	StoppedBy *Rival // it points to the zero value if datafile.Rival is damaged
 }
 
 // BeginProbation durably marks a directory. It must be called before the directory's cluster can
 // start, so that no crash leaves a founder unmarked.
 func BeginProbation(log *disk.Log) error {
-	return log.WriteFile(ProbationFile, EncodeFacts(log.ID(), 0))
+	return log.WriteFile(datafile.Probation, EncodeFacts(log.ID(), 0))
 }
 
 // LoadProbation reads the files. It must be called after BeginWriting.
 func (s *Storage) LoadProbation() Probation {
-	minutes, active := LoadFacts[int](s.SideFiles, ProbationFile)
-	rival, stopped := LoadFacts[Rival](s.SideFiles, RivalFile)
+	minutes, active := LoadFacts[int](s.SideFiles, datafile.Probation)
+	rival, stopped := LoadFacts[Rival](s.SideFiles, datafile.Rival)
 	// An earlier release ignores the files, and may have served for any length of time.
 	if !active || !s.onlyWritersKnowRivals {
 		return Probation{}
@@ -52,6 +53,7 @@ func (s *Storage) SaveProbation(p Probation) {
 	if p.StoppedBy != nil {
 		rival = EncodeFacts(s.Log.ID(), p.StoppedBy)
 	}
-	s.SideFiles.Set(ProbationFile, minutes)
-	s.SideFiles.Set(RivalFile, rival)
+
+	s.SideFiles.Set(datafile.Probation, minutes)
+	s.SideFiles.Set(datafile.Rival, rival)
 }

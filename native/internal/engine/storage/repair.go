@@ -41,7 +41,8 @@ type Repair struct {
 // AfterReplay marks the directory according to the result of Replay, and begins the repair of any
 // damage that Replay was able to work around. It blocks until the mark is written.
 func (r *Repair) AfterReplay(failure error) error {
-	s, j := r.storage, r.storage.Journal
+	s := r.storage
+	j := s.Journal
 	if failure != nil && !errors.As(failure, new(*disk.CorruptError)) {
 		return nil
 	}
@@ -57,7 +58,11 @@ func (r *Repair) AfterReplay(failure error) error {
 	j.needsDamageMark = damage != nil || r.Active.Load()
 	// If the disk is too full for the mark, the journal tries again.
 	err := s.Log.MarkDamaged(j.needsDamageMark)
-	j.hasDamageMark = j.needsDamageMark == (err == nil)
+	if err == nil {
+		j.hasDamageMark = j.needsDamageMark
+	} else {
+		j.hasDamageMark = !j.needsDamageMark
+	}
 	if err != nil && !errors.Is(err, disk.ErrNoRoom) {
 		return err
 	}
@@ -132,7 +137,9 @@ func (r *Repair) safeToRestart() bool {
 	if !r.Active.Load() {
 		return true
 	}
-	s, j := r.storage, r.storage.Journal
+
+	s := r.storage
+	j := s.Journal
 	covered := min(j.repairSegment.maxEarlierSlot, s.replica.Prefix())
 	attempted := r.snapshotStarted && !s.Snapshots.writing
 	impossible := s.Snapshots.diskWasFull || j.failure.Load() != nil
@@ -187,7 +194,8 @@ func (r *Repair) Condition() health.Condition {
 // may hold a vote for a slot far beyond the last chosen one, and an idle cluster would never reach
 // that slot by itself.
 func (r *Repair) AwaitedSlot() paxos.Slot {
-	s, j := r.storage, r.storage.Journal
+	s := r.storage
+	j := s.Journal
 	replacesFiles := r.Active.Load() && !r.salvaging && r.snapshotStarted && !j.newSegmentDue
 	if !replacesFiles || s.loopTurn.Now < r.nextStepAt+diskRetryInterval ||
 		s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot {
@@ -197,16 +205,23 @@ func (r *Repair) AwaitedSlot() paxos.Slot {
 }
 
 func (r *Repair) advanceFileReplacement() {
-	s, j, snapshots := r.storage, r.storage.Journal, r.storage.Snapshots
+	s := r.storage
+	j := s.Journal
+	snapshots := s.Snapshots
+	if !r.Active.Load() || s.restartCheck.holdsFiles() || s.diskMayBeFailing() {
+		return
+	}
+
 	switch {
-	case !r.Active.Load() || s.restartCheck.holdsFiles() || s.diskMayBeFailing():
 	case !j.needsDamageMark: // the files have been replaced, and only the mark is left
 		if !j.hasDamageMark {
 			r.Active.Store(false)
 			s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
 		}
 	case snapshots.writing || len(snapshots.rewriteRequests) > 0:
+		// Wait for the snapshot or the rewrite in progress.
 	case s.loopTurn.Now < max(r.nextStepAt, snapshots.pausedUntil):
+		// Wait for the end of the pause.
 	case !r.snapshotStarted || snapshots.lastWriteFailed:
 		// Write a snapshot even if one exists for the same slot, because that file may be the
 		// damaged one.
@@ -214,6 +229,7 @@ func (r *Repair) advanceFileReplacement() {
 		r.snapshotStarted = snapshots.writing || s.Files.Inventory().Newest == 0
 		r.nextStepAt = s.loopTurn.Now + diskRetryInterval/10
 	case j.newSegmentDue:
+		// Wait for the journal to start the new segment.
 	case j.firstLSN >= j.repairSegment.firstLSN && s.Files.Inventory().Pruned():
 		j.needsDamageMark = false
 	case s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot: // no old vote is undecided

@@ -115,8 +115,12 @@ func (s *Storage) replayChosen() error {
 		for v.slotIndex.Of(end) == v.lastRecord.LSN && v.HasChosen(end) {
 			end++
 		}
-		rec := paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: slot, Hi: end},
-			Entries: v.lastRecord.Entries[slot-v.lastRecord.Span.Lo : end-v.lastRecord.Span.Lo]}
+		first := v.lastRecord.Span.Lo
+		rec := paxos.Record{
+			Kind:    paxos.Chosen,
+			Span:    paxos.Span{Lo: slot, Hi: end},
+			Entries: v.lastRecord.Entries[slot-first : end-first],
+		}
 		if err := s.replayRecord(&rec); err != nil {
 			return err
 		}
@@ -213,6 +217,9 @@ func (s *Storage) WithAdvice(err error) error {
 	switch {
 	case !errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, ErrNothingReadable):
 		return err
+	// The snapshot may be intact, so advice about lost data would be dangerous.
+	case s.Files.Inaccessible() != nil:
+		return s.Files.Inaccessible()
 	case s.logIsForeign():
 		return fmt.Errorf("%w. But first note that %s", err, mixedFilesAdvice)
 	case !s.summaryIsNewer:

@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
@@ -33,7 +33,7 @@ func SurvivorFiles(dir string) (disk.FS, error) {
 
 	entries, _ := os.ReadDir(dir) // the error is as good as that of ReadOnly
 	if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), "snap-")
+		return datafile.IsSnapshot(e.Name())
 	}) {
 		return nil, err
 	}
@@ -83,25 +83,27 @@ func openReadablePart(c base.Config, m base.Machine) (d *Stopped, damage *disk.C
 	}
 
 	// The summary says whose directory this is, even if every log file is gone.
-	hasSummary := slices.Contains(names, "SUMMARY-1") || slices.Contains(names, "SUMMARY-2")
-	logs := slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, "log-") })
+	hasSummary := slices.ContainsFunc(names, datafile.IsSummary)
+	logs := slices.DeleteFunc(names, func(n string) bool { return !datafile.IsSegment(n) })
 	slices.Sort(logs)
 
 	// A log cannot be opened without the header of its last segment. So do without the list of
 	// segments, and leave out the newest ones, one by one.
-	views, hidden := []disk.FS{c.Files}, []string{"DISK", "SUMMARY-1", "SUMMARY-2"}
-	manifest, _ := c.Files.ReadFile("DISK")
+	views := []disk.FS{c.Files}
+	hidden := []string{datafile.Manifest, datafile.FirstSummary, datafile.SecondSummary}
+	manifest, _ := c.Files.ReadFile(datafile.Manifest)
 	for n := len(logs); n > 0; n-- {
 		view := partialFS{c.Files, slices.Concat(hidden, logs[n:])}
 		if id, _ := disk.HeaderIn(view); !NamesOtherDisk(manifest, id.String()) {
 			views = append(views, view)
 		}
 	}
-	damage = &disk.CorruptError{File: "log-*", What: "missing"}
+
+	damage = &disk.CorruptError{File: datafile.SegmentPrefix + "*", What: "missing"}
 	for i := 0; i < len(views) && (len(logs) > 0 || hasSummary); i++ {
 		c.Files = views[i]
 		d, err = OpenStopped(c, m)
-		found := (*disk.CorruptError)(nil)
+		var found *disk.CorruptError
 		errors.As(err, &found)
 		if i == 0 {
 			damage = found
@@ -115,7 +117,7 @@ func openReadablePart(c base.Config, m base.Machine) (d *Stopped, damage *disk.C
 
 // tolerateInRescue returns an error that keeps a voter from starting, unless s is being rescued.
 func (s *Storage) tolerateInRescue(err error) error {
-	damage := (*disk.CorruptError)(nil)
+	var damage *disk.CorruptError
 	if !s.rescuing || !errors.As(err, &damage) {
 		return err
 	}
@@ -198,7 +200,9 @@ func rescueSnapshot(c base.Config, m base.Machine, damage *disk.CorruptError) (*
 		return nil, fmt.Errorf("data directory %s: %s; %w", c.Dir, damage.Finding(),
 			ErrNothingReadable)
 	}
-	if err = m.Adopt(state.Slot(), &state.Image); err == nil && onDisk {
+
+	err = m.Adopt(state.Slot(), &state.Image)
+	if err == nil && onDisk {
 		err = machine.Commit()
 	}
 	return &Survivor{
@@ -218,7 +222,8 @@ func attachToAnyMember(c *base.Config, m base.DiskMachine, files *snapshot.Files
 	var h base.DiskContents
 	for _, member := range s.Disks() {
 		var err error
-		if h, err = m.Attach(member.Disk); err != nil {
+		h, err = m.Attach(member.Disk)
+		if err != nil {
 			return err
 		}
 		if h.Unusable == nil {

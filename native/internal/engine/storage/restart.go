@@ -132,12 +132,16 @@ func (c *restartCheck) readSnapshot() error {
 }
 
 func (c *restartCheck) finish() error {
-	s, advice := c.storage, restartAdvice
-	now, damaged := s.loopTurn.Now, errors.As(c.err, new(*disk.CorruptError))
+	s := c.storage
+	now := s.loopTurn.Now
+	damaged := errors.As(c.err, new(*disk.CorruptError))
+
 	c.firstAt = cmp.Or(c.firstAt, now)
 	pause := min(max((now-c.firstAt)/20, minRestartCheckPause), maxRestartCheckPause)
 	c.nextAt = now + pause + paxos.Time(c.bytesRead)*restartCheckPausePerByte
 	c.diskWorks = c.err == nil || damaged
+
+	advice := restartAdvice
 	switch {
 	// A restart would forget that, and could then vote against the promises of the other copy.
 	case s.Duplicated.Load():

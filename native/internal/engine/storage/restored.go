@@ -1,20 +1,24 @@
 package storage
 
-import "github.com/synodlab/synod/native/disk"
+import (
+	"github.com/synodlab/synod/native/disk"
 
-// RestoredSlot is the slot of the snapshot with which a directory that has RestoredFile begins.
+	"github.com/synodlab/synod/native/internal/datafile"
+)
+
+// RestoredSlot is the slot of the snapshot with which a directory that has datafile.Restored begins.
 const RestoredSlot = 1
 
-// LoadRestored looks for RestoredFile. It must be called before the event loop starts.
+// LoadRestored looks for datafile.Restored. It must be called before the event loop starts.
 func (s *Storage) LoadRestored() {
-	_, err := s.SideFiles.Load(RestoredFile)
+	_, err := s.SideFiles.Load(datafile.Restored)
 	s.Restored = !disk.Missing(err)
 }
 
-// ClearRestored removes RestoredFile in the background, if it exists.
+// ClearRestored removes datafile.Restored in the background, if it exists.
 func (s *Storage) ClearRestored() {
 	if s.Restored {
 		s.Restored = false
-		s.SideFiles.Set(RestoredFile, nil)
+		s.SideFiles.Set(datafile.Restored, nil)
 	}
 }

@@ -47,7 +47,8 @@ func (rs *peerRetentions) slotsToKeep(now paxos.Time,
 	lacking paxos.NodeSet) (snapshots [paxos.MaxNodes]paxos.Slot, after paxos.Slot) {
 	after = paxos.Forever
 	for i := range rs {
-		if p := &rs[i]; now >= p.expiresAt || lacking.Has(paxos.NodeID(i)) {
+		p := &rs[i]
+		if now >= p.expiresAt || lacking.Has(paxos.NodeID(i)) {
 			p.snapshotSlot = 0
 		} else {
 			snapshots[i] = p.snapshotSlot

@@ -26,7 +26,8 @@ const (
 	// headerCheckInterval is the time between two checks for missing files and damaged headers.
 	headerCheckInterval = time.Minute
 	// These are the rests between two full passes. Damage matters more if no peer could repair it.
-	scrubRest, onlyCopyScrubRest = 6 * time.Hour, time.Hour
+	scrubRest         = 6 * time.Hour
+	onlyCopyScrubRest = time.Hour
 )
 
 // scrubber rereads files from the device, as a restart would. It aims to find damage while the node
@@ -73,8 +74,12 @@ func (sc *scrubber) rest() paxos.Time {
 }
 
 func (sc *scrubber) startIfDue() {
-	switch now := sc.storage.loopTurn.Now; {
-	case sc.readJob.Running():
+	if sc.readJob.Running() {
+		return
+	}
+
+	now := sc.storage.loopTurn.Now
+	switch {
 	case sc.storage.Repair.Active.Load():
 		sc.endPass()        // the repair replaces the files of this pass
 		sc.restingSince = 0 // the disk has shown damage, so check the new files too
@@ -164,7 +169,8 @@ func (sc *scrubber) readSnapshot(most int) (n int, err error) {
 	// A snapshot that is no longer kept must not delay the check of its successor.
 	if err == nil && sc.storage.Files.Inventory().Has(slot) {
 		var read int64
-		if read, err = io.CopyN(io.Discard, sc.snapshotReader, int64(most)); err == nil {
+		read, err = io.CopyN(io.Discard, sc.snapshotReader, int64(most))
+		if err == nil {
 			return most, nil
 		}
 		n = int(read)
@@ -204,7 +210,9 @@ func (sc *scrubber) endPass() {
 
 func (sc *scrubber) onChunkVerified() error {
 	sc.storage.Repair.beginIfCorrupt(sc.damageErr)
-	switch now := sc.storage.loopTurn.Now; {
+
+	now := sc.storage.loopTurn.Now
+	switch {
 	case sc.damageErr != nil: // some files were not read, so repeat the pass without a rest
 		sc.restingSince = 0
 		sc.damageErr = nil

@@ -60,7 +60,8 @@ func (p *pendingShutdown) startLastCheck(s *Storage) {
 		Done: func() error {
 			directory.finish()
 			s.Snapshots.pausedUntil = 0 // this is the last chance, whatever has failed before
-			if failure := s.Journal.failure.Load(); needsRepair(files) {
+			failure := s.Journal.failure.Load()
+			if needsRepair(files) {
 				s.restartCheck.restarting = false
 				s.Repair.beginAgain(files)
 			} else if failure != nil && !s.restartCheck.restarting {

@@ -80,7 +80,9 @@ func LoadFacts[T any](k *SideFiles, name string) (data T, exists bool) {
 	if err != nil {
 		return data, !disk.Missing(err)
 	}
-	if data, err = DecodeFacts[T](k.dataDir.ID(), b); err != nil {
+
+	data, err = DecodeFacts[T](k.dataDir.ID(), b)
+	if err != nil {
 		k.cfg.Logger.Warn("ignoring the content of a file in the data directory", "file", name,
 			"err", err)
 	}
@@ -108,8 +110,8 @@ func (s *SideFiles) IsDurable(name string) bool {
 }
 
 func (f *metadataFile) isWritten() bool {
-	return !f.writeFailed && bytes.Equal(f.writtenContent, f.wantedContent) &&
-		(f.writtenContent == nil) == (f.wantedContent == nil)
+	sameExistence := (f.writtenContent == nil) == (f.wantedContent == nil)
+	return !f.writeFailed && sameExistence && bytes.Equal(f.writtenContent, f.wantedContent)
 }
 
 // Retry makes the next call of Work repeat failed writes without the usual pause.
@@ -138,12 +140,11 @@ func (s *SideFiles) Work() {
 
 func (s *SideFiles) writeMetadataFiles() {
 	for i := range s.activeWrites {
-		if w := &s.activeWrites[i]; w.content == nil {
-			if err := s.dataDir.RemoveFile(w.file.name); !disk.Missing(err) {
-				w.err = err
-			}
-		} else {
+		w := &s.activeWrites[i]
+		if w.content != nil {
 			w.err = s.dataDir.WriteFile(w.file.name, w.content)
+		} else if err := s.dataDir.RemoveFile(w.file.name); !disk.Missing(err) {
+			w.err = err
 		}
 	}
 }

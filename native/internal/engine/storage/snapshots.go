@@ -54,6 +54,7 @@ type Snapshots struct {
 	slotAtLastPrune    paxos.Slot // the newest snapshot at the last call of Files.Prune
 	pruneAt            paxos.Time // when Prune is retried for that snapshot
 	appendedBytes      int64      // Journal.appendedBytes at the last call of discountKeptLog
+	scannedKeys        int64      // Summary.ScannedKeys at the last call of ForgetGrowth
 	rewriteRequests    []*logRewriteRequest
 	retention          peerRetentions
 	restoringPeers     restoringPeers
@@ -113,8 +114,9 @@ func (ss *Snapshots) startIfDue() {
 	if s.replica.Durable() == 0 {
 		return
 	}
-	if to := min(s.Files.Inventory().Covered(),
-		ss.retainFilesForPeers()); to > s.Journal.obsoleteUpTo {
+
+	to := min(s.Files.Inventory().Covered(), ss.retainFilesForPeers())
+	if to > s.Journal.obsoleteUpTo {
 		// Update the replica first, because it decides which entries this node offers to peers.
 		s.replica.Snapshotted(to)
 		s.Journal.obsoleteUpTo = to
@@ -145,13 +147,25 @@ func (ss *Snapshots) startIfDue() {
 func (ss *Snapshots) discountKeptLog() {
 	j := ss.storage.Journal
 	if ss.KeepLog {
-		j.bytesSinceSnapshot = max(0, j.bytesSinceSnapshot-(j.appendedBytes-ss.appendedBytes))
+		appended := j.appendedBytes - ss.appendedBytes
+		j.bytesSinceSnapshot = max(0, j.bytesSinceSnapshot-appended)
 	}
 	ss.appendedBytes = j.appendedBytes
 }
 
 // ForgetGrowth makes the next snapshot wait as long as if one had just been written.
-func (ss *Snapshots) ForgetGrowth() { ss.storage.Journal.bytesSinceSnapshot = 0 }
+func (ss *Snapshots) ForgetGrowth() {
+	ss.storage.Journal.bytesSinceSnapshot = 0
+	ss.scannedKeys = ss.storage.applyQueue.Summary.ScannedKeys
+}
+
+// growth measures what a restart would have to replay, in bytes of log. A small command may scan
+// many keys, each of which takes about as long as a few bytes, and counts as one.
+func (ss *Snapshots) growth() int64 {
+	scanned := ss.storage.applyQueue.Summary.ScannedKeys - ss.scannedKeys
+	// A sum would bring the snapshots of ordinary loads forward, which scan a little too.
+	return max(ss.storage.Journal.bytesSinceSnapshot, scanned)
+}
 
 // minCatchUpLogBytes is how large the log may always grow for the sake of a peer that is catching
 // up, even if snapshots are small.
@@ -162,7 +176,8 @@ const minCatchUpLogBytes = 1 << 30
 // on space. The same applies if a peer fetches so slowly that the log has grown to several times
 // the size of a snapshot.
 func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
-	s, now := ss.storage, ss.storage.loopTurn.Now
+	s := ss.storage
+	now := s.loopTurn.Now
 	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes(), ss.logBytesForRestore)
 	exported := s.Exports.logRetentionSlot()
 	restoring := ss.restoringPeers.logToKeep(now, s.Space.votersLowOnSpace)
@@ -211,7 +226,8 @@ func (ss *Snapshots) NotePeerSalvage(from paxos.NodeID) {
 // NoteConnections must be called regularly with the peers that are connected.
 func (ss *Snapshots) NoteConnections(connected paxos.NodeSet) {
 	s := ss.storage
-	if ss.salvagingPeers.nodes&connected&^s.Space.votersLowOnSpace != 0 {
+	withSpace := connected &^ s.Space.votersLowOnSpace
+	if ss.salvagingPeers.nodes&withSpace != 0 {
 		ss.salvagingPeers.expiresAt = s.loopTurn.Now + peerRetentionPeriod
 	}
 	ss.absentVoters.noteConnections(s, connected)
@@ -242,11 +258,11 @@ func (ss *Snapshots) isDue() bool {
 		// deletions. It wastes space here and on any node that fetches it.
 		threshold := max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2)
 		if ss.Postpone {
-			return s.Journal.bytesSinceSnapshot/2 >= threshold
+			return ss.growth()/2 >= threshold
 		}
 		hasShrunk := kept.Size >= 2*ss.expectedBytes+segment && ss.expectedBytes > 0 &&
 			!state.Shrinking
-		return s.Journal.bytesSinceSnapshot >= threshold || hasShrunk
+		return ss.growth() >= threshold || hasShrunk
 	}
 
 	// If the new snapshot might not fit, wait until the older one has been removed.
@@ -267,7 +283,7 @@ func (ss *Snapshots) isDue() bool {
 func (ss *Snapshots) freezeAndWrite() bool {
 	ss.writing = ss.storage.applyQueue.Freeze(ss.storage.Files.Inventory().Newest, ss.startWriteJob)
 	if ss.writing {
-		ss.storage.Journal.bytesSinceSnapshot = 0
+		ss.ForgetGrowth()
 	}
 	return ss.writing
 }

@@ -116,13 +116,15 @@ func (sp *Space) Changed() (changed bool) {
 
 // Conditions returns the problems of the disk.
 func (sp *Space) Conditions() (set health.Set) {
-	switch loss, err := sp.storage.directoryLoss.Load(), sp.storage.Unwritable(); {
+	loss := sp.storage.directoryLoss.Load()
+	err := sp.storage.Unwritable()
+	switch {
 	case loss != nil:
 		set.Add(loss.condition())
 	case err != nil:
 		set.Add(unwritableWarning(err, sp.storage.restartCheck.advice))
 	case sp.diskFull.Load():
-		set.Add(health.DiskFull.New())
+		set.Add(sp.fullDiskWarning())
 	case sp.refusesWrites.Load() && sp.hasSpaceLimiter():
 		set.Add(sp.writesRefusedWarning())
 	case sp.belowReserve.Load():
@@ -179,8 +181,9 @@ func (sp *Space) checkDiskHealth() {
 		sp.measureAt = 0
 	}
 	sp.updateDiskFullFlag()
-	recent := now < sp.measureAt &&
-		j.appendedBytes-sp.logBytesAtLastCheck < sp.storage.cfg.SegmentBytes/16
+
+	appended := j.appendedBytes - sp.logBytesAtLastCheck
+	recent := now < sp.measureAt && appended < sp.storage.cfg.SegmentBytes/16
 	if sp.measureJob.Running() || sp.storage.shutdown.checksDirectory() || recent {
 		return
 	}
@@ -266,7 +269,8 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 // updateDiskFullFlag updates the flag for a full disk. The log may wait briefly without setting it,
 // for example while a snapshot that will free space is being written.
 func (sp *Space) updateDiskFullFlag() {
-	s, now := sp.storage, sp.storage.loopTurn.Now
+	s := sp.storage
+	now := s.loopTurn.Now
 	switch {
 	case !s.Journal.diskFull:
 		sp.fullSince = 0
@@ -302,7 +306,8 @@ func (sp *Space) writeStallWarning() health.Condition {
 }
 
 func (sp *Space) updateWriteStallFlag() {
-	s, busy := sp.storage, sp.storage.Journal.BusyFor()
+	s := sp.storage
+	busy := s.Journal.BusyFor()
 	if busy == 0 && !s.Journal.diskFull && s.Unwritable() == nil {
 		sp.chosenSlotAtLastWrite = s.replica.Prefix()
 	}
@@ -327,16 +332,34 @@ func (sp *Space) setLowDiskSpaceFlag(lacks bool) {
 	}
 
 	sp.healthChanged = true
-	if c := sp.storage.cfg; lacks {
+	c := sp.storage.cfg
+	if lacks {
 		c.Logger.Warn(sp.lowDiskSpaceWarning().String(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has enough free space again", "dir", c.Dir)
 	}
 }
 
+// refusesDespiteFreeSpace reports whether the log waits although enough bytes seem to be free.
+func (sp *Space) refusesDespiteFreeSpace() bool {
+	return sp.diskFull.Load() && sp.shortfallBytes == 0
+}
+
+func (sp *Space) fullDiskWarning() health.Condition {
+	full := health.DiskFull.New()
+	if sp.refusesDespiteFreeSpace() {
+		return full.Advising("%s. If enough space seems to be free, check the inodes (`df -i`) and any quota",
+			full.Do)
+	}
+	return full
+}
+
 func (sp *Space) lowDiskSpaceWarning() health.Condition {
-	return health.DiskNearlyFull.New().Advising("free %d MiB, or this node will soon be unable "+
-		"to vote", sp.shortfallBytes>>20+1)
+	if sp.refusesDespiteFreeSpace() {
+		return sp.fullDiskWarning()
+	}
+	return health.DiskNearlyFull.New().Advising("free %d MiB, or this node will soon be unable to vote",
+		(sp.shortfallBytes>>20)+1)
 }
 
 func (sp *Space) writesRefusedWarning() health.Condition {

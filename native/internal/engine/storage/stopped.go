@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/apply"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
@@ -43,7 +44,8 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 		return nil, c.WithDir(err)
 	}
 	h, err := HeaderOf(log, c.Codec.Format().Magic)
-	if err = errors.Join(err, log.Close()); err != nil {
+	err = errors.Join(err, log.Close())
+	if err != nil {
 		return nil, c.WithDir(err)
 	}
 
@@ -133,7 +135,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 		}
 	}
 	if _, taken := state.(TakenOver); taken {
-		err := errors.Join(j.log.MarkExternalState(), j.log.WriteFile(OverwritingFile, nil))
+		err := errors.Join(j.log.MarkExternalState(), j.log.WriteFile(datafile.Overwriting, nil))
 		if err != nil {
 			return err
 		}
@@ -158,7 +160,8 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 	}
 
 	r.Start(0)
-	for proposed := false; !r.Checkpoint(&rec); r.Tick(0) {
+	proposed := false
+	for !r.Checkpoint(&rec) {
 		o := r.Drain()
 		for i := range o.Write {
 			if o.Write[i].Kind == paxos.Format {
@@ -176,6 +179,7 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 					slot, refusal)
 			}
 		}
+		r.Tick(0)
 	}
 
 	j.writingBatch = j.pendingBatch

@@ -81,7 +81,7 @@ type Storage struct {
 	Upgraded bool
 	// onlyWritersKnowRivals is logWritersFile.KnowRivals, once BeginWriting has been called.
 	onlyWritersKnowRivals bool
-	// Restored is true while the directory has RestoredFile.
+	// Restored is true while the directory has datafile.Restored.
 	Restored bool
 	// RequiresInitialState makes Replay fail if the first snapshot is lost, even with a whole log.
 	RequiresInitialState bool
@@ -100,7 +100,7 @@ type Storage struct {
 	restartCheck       *restartCheck
 	machineSlotAtStart paxos.Slot       // the last slot that a machine on disk held at startup
 	shutdown           *pendingShutdown // nil until BeforeStop is called
-	summaryIsNewer     bool             // WritersFile does not list the summary's writer
+	summaryIsNewer     bool             // datafile.Writers does not list the summary's writer
 
 	directoryLoss atomic.Pointer[directoryLoss] // nil while the directory is in place
 

@@ -20,7 +20,7 @@ type testCodec struct{ base.Codec }
 
 func (testCodec) Format() base.Format { return base.Format{Magic: magic} }
 
-// savedWriters returns the content of a WritersFile, which lists the processes that wrote a log.
+// savedWriters returns the content of a datafile.Writers, which lists the processes that wrote a log.
 func savedWriters(t testing.TB) []byte {
 	all := []logWriterJSON{{Process: 71, After: 0}, {Process: 72, After: 150}}
 	b, err := json.Marshal(&checksummedLogWriters{logWritersFileVersion, all, Checksum(all)})

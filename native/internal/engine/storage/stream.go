@@ -73,8 +73,8 @@ func (s *catchUpStream) acknowledge(now paxos.Time, lacks paxos.Slot) {
 
 // active reports whether the stream is active and the peer keeps acknowledging entries.
 func (s *catchUpStream) active(now paxos.Time) bool {
-	return s.link.Streams && (len(s.unackedBatches) > 0 || s.readDue) &&
-		now-s.lastProgressAt <= s.link.ResendTimeout
+	busy := len(s.unackedBatches) > 0 || s.readDue
+	return s.link.Streams && busy && now-s.lastProgressAt <= s.link.ResendTimeout
 }
 
 // remainingWindowBytes returns how many more bytes may be sent now.

@@ -87,7 +87,9 @@ func (sm *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
 		}
 		sm.summary.addRecord(&w.Record)
 	}
-	sm.unsyncedRecords = sm.unsyncedRecords[:copy(sm.unsyncedRecords, sm.unsyncedRecords[n:])]
+
+	left := copy(sm.unsyncedRecords, sm.unsyncedRecords[n:])
+	sm.unsyncedRecords = sm.unsyncedRecords[:left]
 }
 
 // encodeBatchTrailer encodes the facts into buf, for the trailer of the next batch.

@@ -133,7 +133,8 @@ func (sup *Supplier) Work(connected func() paxos.NodeSet) {
 	}
 
 	for i := range sup.catchUpStreams {
-		if s := &sup.catchUpStreams[i]; s.readDue && connected().Has(paxos.NodeID(i)) {
+		s := &sup.catchUpStreams[i]
+		if s.readDue && connected().Has(paxos.NodeID(i)) {
 			sup.queuedRequests = append(sup.queuedRequests, sup.nextCatchUpRequest(s))
 		}
 	}
@@ -179,7 +180,7 @@ func (sup *Supplier) readCatchUpData() {
 		}
 
 		switch {
-		case sup.stateDiverged:
+		case sup.stateDiverged: // a snapshot would spread the wrong state
 		case w.wantsSnapshotPiece:
 			err = sup.snapshotSupplier.Piece(w.entryRequest.To, w.clusterTag, w.snapshotSlot,
 				w.snapshotOffset)
@@ -230,10 +231,15 @@ func (sup *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 	if s.link.Streams {
 		most = min(most, maxCatchUpMessageBytes)
 	}
-	for entries := w.entries; len(entries) > 0 && (s.link.Streams || len(s.unackedBatches) == 0); {
-		n, size := 1, len(entries[0].Data)
-		for ; n < min(len(entries), limits.BatchEntries) && size+len(entries[n].Data) <= most; n++ {
+
+	entries := w.entries
+	for len(entries) > 0 && (s.link.Streams || len(s.unackedBatches) == 0) {
+		maxEntries := min(len(entries), limits.BatchEntries)
+		n := 1
+		size := len(entries[0].Data)
+		for n < maxEntries && size+len(entries[n].Data) <= most {
 			size += len(entries[n].Data)
+			n++
 		}
 
 		w.entryRequest.Span.Lo = s.nextSlot
@@ -268,7 +274,8 @@ func (sup *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err 
 	}
 
 	sup.lastRecord = paxos.Record{}
-	for i, budget := 0, w.maxBytes; i < len(w.lsns) && budget > 0; i++ {
+	budget := w.maxBytes
+	for i := 0; i < len(w.lsns) && budget > 0; i++ {
 		if w.lsns[i] == 0 {
 			return entries, disk.ErrReleased
 		}
@@ -278,9 +285,12 @@ func (sup *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err 
 			}
 			return entries, err
 		}
-		e := sup.lastRecord.Entries[w.entryRequest.Span.Lo+paxos.Slot(i)-sup.lastRecord.Span.Lo]
+
+		slot := w.entryRequest.Span.Lo + paxos.Slot(i)
+		e := sup.lastRecord.Entries[slot-sup.lastRecord.Span.Lo]
 		e.Data = bytes.Clone(e.Data)
-		entries, budget = append(entries, e), budget-len(e.Data)-entryOverheadBytes
+		entries = append(entries, e)
+		budget -= len(e.Data) + entryOverheadBytes
 	}
 	return entries, nil
 }

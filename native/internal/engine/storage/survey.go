@@ -101,7 +101,9 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 			return nil, err
 		}
 	}
-	if err = v.assumeLogGapsHeldVotes(sources); err != nil && s.tolerateInRescue(err) == nil {
+
+	err = v.assumeLogGapsHeldVotes(sources)
+	if err != nil && s.tolerateInRescue(err) == nil {
 		for i := range v.lostRanges {
 			v.lostRanges[i].laterPromiseKnown = true // a new cluster has no use for the promise
 		}
@@ -165,8 +167,8 @@ func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) er
 
 		// A record never holds a slot that is more than a window above the chosen prefix.
 		for ; bounded < len(sv.lostRanges) && sv.windowSlots != 0; bounded++ {
-			sv.lostRanges[bounded].maxSlot = min(sv.lostRanges[bounded].maxSlot,
-				r.chosenUpTo+sv.windowSlots)
+			g := &sv.lostRanges[bounded]
+			g.maxSlot = min(g.maxSlot, r.chosenUpTo+sv.windowSlots)
 		}
 
 		// Ballots never decrease in a log, so a later vote or promise implies a lost promise.
@@ -243,8 +245,10 @@ func (sv *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
 // snapshotCoveringSlot returns the slot of the snapshot that holds slot s in place of the log, or 0
 // if the log should hold it.
 func (sv *Survey) snapshotCoveringSlot(s paxos.Slot) paxos.Slot {
-	switch m := sv.expectedLog.ballots; {
-	case s <= sv.expectedLog.truncatedUpTo, s <= sv.maxRemovedSlot && sv.readableBallots.at(s) == 0:
+	m := sv.expectedLog.ballots
+	switch {
+	case s <= sv.expectedLog.truncatedUpTo,
+		s <= sv.maxRemovedSlot && sv.readableBallots.at(s) == 0:
 		return max(sv.expectedLog.truncatedUpTo, sv.maxRemovedSlot)
 	case m.at(s) == installedSnapshotBallot:
 		return m[m.indexOfRangeAfterSlot(s)].firstSlot - 1

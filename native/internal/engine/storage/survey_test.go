@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
@@ -77,7 +78,7 @@ func (h *logBuilder) saveWriters(summarized bool, all ...logWriterJSON) {
 	list := checksummedLogWriters{logWritersFileVersion, all, Checksum(all)}
 	b, err := json.Marshal(logWritersFile{list, 1, summarized, true})
 	require.NoError(h.t, err)
-	require.NoError(h.t, h.Log.WriteFile(WritersFile, b))
+	require.NoError(h.t, h.Log.WriteFile(datafile.Writers, b))
 }
 
 // surveyWithout damages the vote in a record, and surveys the log.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -47,13 +48,14 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	}
 
 	// A new group would have nobody to compare with, so a wrong state would become the truth.
-	if slices.Contains(names, VerdictFile) {
-		return nil, dirConfigMismatchError(&c, "its state was found to differ from the "+
-			"majority's, so use another node's directory or a backup. If you trust this node "+
-			"more than that majority, delete its file %s and try again", VerdictFile)
+	if slices.Contains(names, datafile.Verdict) {
+		return nil, dirConfigMismatchError(&c,
+			"its state was found to differ from the majority's, so keep it, but use another node's directory or a backup. "+
+				"If you trust this node more than that majority, delete its file %s and try again",
+			datafile.Verdict)
 	}
 	// A device error is no reason to refuse a rescue, but a lack of permission is easy to fix.
-	if _, err := c.Files.ReadFile(VerdictFile); errors.Is(err, fs.ErrPermission) {
+	if _, err := c.Files.ReadFile(datafile.Verdict); errors.Is(err, fs.ErrPermission) {
 		return nil, c.WithDir(err)
 	}
 
@@ -71,7 +73,8 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Partial = slices.Contains(names, IncompleteFile)
+
+	s.Partial = slices.Contains(names, datafile.Incomplete)
 	return s, nil
 }
 
@@ -94,15 +97,19 @@ func readUpToDamage(c base.Config, m base.Machine) (*Survivor, error) {
 		err = d.WithAdvice(fmt.Errorf("data directory %s: %s; %w", c.Dir, s.Damage,
 			ErrNothingReadable))
 	}
-	if err = errors.Join(err, d.Close()); errors.Is(err, errNoRecords) {
-		c.Node, c.Cluster = d.Config.Node, d.Config.Cluster
+
+	err = errors.Join(err, d.Close())
+	if errors.Is(err, errNoRecords) {
+		c.Node = d.Config.Node
+		c.Cluster = d.Config.Cluster
 		return rescueSnapshot(c, m, d.toleratedDamage)
 	}
 	return s, err
 }
 
 func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
-	r, damage := s.Replica, (*disk.CorruptError)(nil)
+	r := s.Replica
+	var damage *disk.CorruptError
 	err := s.Replay(paxos.Forever)
 	if err == nil {
 		err = s.LostVotes
@@ -133,8 +140,8 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	}
 
 	// The log may end before a damaged snapshot, whose writes are then lost too.
-	if skipped := s.Files.Skipped(); damage == nil && len(skipped) > 0 &&
-		(skipped[0] > v.Chosen || s.SkippedInitialState()) {
+	skipped := s.Files.Skipped()
+	if damage == nil && len(skipped) > 0 && (skipped[0] > v.Chosen || s.SkippedInitialState()) {
 		if err := s.Files.Damage(); err != nil && !errors.As(err, &damage) {
 			return nil, s.Config.WithDir(err) // the snapshot may well be intact
 		}
@@ -163,19 +170,23 @@ func (s *Stopped) forceChooseAccepted(v *Survivor) error {
 	var entries []paxos.Entry
 	for i := range v.Limits.Window {
 		var e paxos.Entry
-		switch {
-		case s.Replica.Accepted(v.Chosen+1+paxos.Slot(i), &e) == 0:
-		case i > len(entries): // after a gap, a command would see a state that no node ever had
+		if s.Replica.Accepted(v.Chosen+1+paxos.Slot(i), &e) == 0 {
+			continue
+		}
+		if i > len(entries) { // after a gap, a command would see a state that no node ever had
 			v.Skipped++
-		default:
+		} else {
 			e.Data = slices.Clone(e.Data)
 			entries = append(entries, e)
 		}
 	}
 
 	for ; v.Accepted < len(entries); v.Accepted++ {
-		rec := paxos.Record{Kind: paxos.Chosen, Entries: entries[v.Accepted:][:1],
-			Span: paxos.Span{Lo: v.Slot() + 1, Hi: v.Slot() + 2}}
+		rec := paxos.Record{
+			Kind:    paxos.Chosen,
+			Entries: entries[v.Accepted : v.Accepted+1],
+			Span:    paxos.Span{Lo: v.Slot() + 1, Hi: v.Slot() + 2},
+		}
 		if err := s.replayRecord(&rec); err != nil {
 			return err
 		}

@@ -14,20 +14,21 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/wire"
 )
 
 // logWritersFileVersion is the version of the file's format. Adding a field does not change it.
 const logWritersFileVersion = 1
 
-// checksummedLogWriters is the part of WritersFile that holds the list of writers and its checksum.
+// checksummedLogWriters is the part of datafile.Writers that holds the list of writers and its checksum.
 type checksummedLogWriters struct {
 	Version int             `json:"version"`
 	Writers []logWriterJSON `json:"writers"` // the most recent writers, oldest first
 	Sum     uint32          `json:"sum"`     // checksum of Writers
 }
 
-// logWritersFile is the JSON content of WritersFile.
+// logWritersFile is the JSON content of datafile.Writers.
 type logWritersFile struct {
 	checksummedLogWriters
 	// MarkedFrom is the first LSN of the part of the log that records every snapshot installation,
@@ -37,14 +38,14 @@ type logWritersFile struct {
 	// Summarized is true if the last writer keeps the summary of the log up to date. Releases up to
 	// 0.3 do not, and drop this field when they start.
 	Summarized bool `json:"summarized,omitempty"`
-	// KnowRivals is true if all writers have obeyed ProbationFile. Releases up to 0.5 do not, and
+	// KnowRivals is true if all writers have obeyed datafile.Probation. Releases up to 0.5 do not, and
 	// drop this field when they start. It is not set again afterwards.
 	KnowRivals bool `json:"know_rivals,omitempty"`
 }
 
 // readLogWritersFile reads the file. If it is missing or there is an error, the history is empty.
 func readLogWritersFile(log *disk.Log) (h logWritersFile, err error) {
-	b, err := log.ReadFile(WritersFile)
+	b, err := log.ReadFile(datafile.Writers)
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil
 	}
@@ -65,7 +66,7 @@ func readLogWritersFile(log *disk.Log) (h logWritersFile, err error) {
 // directory. It may be called before the directory is opened.
 func UsedByRelease05(dir string) bool {
 	var h logWritersFile
-	b, err := os.ReadFile(filepath.Join(dir, WritersFile))
+	b, err := os.ReadFile(filepath.Join(dir, datafile.Writers))
 	return err == nil && json.Unmarshal(b, &h) == nil && !h.KnowRivals
 }
 
@@ -126,7 +127,9 @@ func parseLogWritersFile(b []byte) ([]logWriterJSON, error) {
 // peer learns of this process's records. If a crash lost the new list entry, peers would mistake a
 // healthy disk for an old copy. BeginWriting also brings the summary of the log up to date.
 func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.Writer) {
-	c, log, end := s.cfg, s.Log, s.Log.Status().Durable
+	c := s.cfg
+	log := s.Log
+	end := log.Status().Durable
 	summary, _ := log.Summaries()
 	s.Summarizer.writeInitialLogSummary(s.Survey, process)
 	s.Survey = nil
@@ -134,7 +137,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	old, err := readLogWritersFile(log)
 	if err != nil {
 		c.Logger.Warn("the list of the log's writers is unreadable and will be rewritten",
-			"file", filepath.Join(c.Dir, WritersFile), "err", err)
+			"file", filepath.Join(c.Dir, datafile.Writers), "err", err)
 	}
 	s.Upgraded = old.MarkedFrom == 0
 	s.onlyWritersKnowRivals = old.KnowRivals || len(old.Writers) == 0 || end == 0
@@ -152,14 +155,18 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	known = known[max(0, len(known)-wire.MaxWriters):]
 
 	list := checksummedLogWriters{logWritersFileVersion, known, Checksum(known)}
-	b, err := json.Marshal(&logWritersFile{list, marked, !s.Summarizer.lastWriteFailed,
-		s.onlyWritersKnowRivals})
+	b, err := json.Marshal(&logWritersFile{
+		checksummedLogWriters: list,
+		MarkedFrom:            marked,
+		Summarized:            !s.Summarizer.lastWriteFailed,
+		KnowRivals:            s.onlyWritersKnowRivals,
+	})
 	if err == nil {
-		err = s.SideFiles.WriteNow(WritersFile, append(b, '\n'))
+		err = s.SideFiles.WriteNow(datafile.Writers, append(b, '\n'))
 	}
 	if err != nil {
-		c.Logger.Warn("cannot write a file in the data directory; the other nodes will not "+
-			"notice if this disk loses data", "file", WritersFile, "err", err)
+		c.Logger.Warn("cannot write a file in the data directory; the other nodes will not notice if this disk loses data",
+			"file", datafile.Writers, "err", err)
 		return announced
 	}
 
@@ -169,7 +176,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	return announced
 }
 
-// CheckWriters returns an error if b is not valid content for WritersFile.
+// CheckWriters returns an error if b is not valid content for datafile.Writers.
 func CheckWriters(b []byte) error {
 	_, err := parseLogWritersFile(b)
 	return err

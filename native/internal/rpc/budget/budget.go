@@ -215,7 +215,8 @@ func (b *Budget) set(r *Reservation, to Reservation) {
 
 func (b *Budget) add(a *Account, r *Reservation, sign int) {
 	bytes := sign * b.counted(r.bytes)
-	b.used, a.held = b.used+bytes, a.held+bytes
+	b.used += bytes
+	a.held += bytes
 	if r.sending {
 		a.unsent.Add(int64(bytes))
 	}

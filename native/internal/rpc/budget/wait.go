@@ -102,7 +102,8 @@ func (b *Budget) admitsNew(a *Account, r *Reservation, bytes int) bool {
 	if !b.excessFits(r, bytes) {
 		return false
 	}
-	bytes, replaced := b.counted(bytes), b.counted(r.bytes)
+	bytes = b.counted(bytes)
+	replaced := b.counted(r.bytes)
 	if a.waiters.Len() > 0 && replaced == 0 && bytes > b.counted(a.firstWaiter().bytes)/8 {
 		return false
 	}

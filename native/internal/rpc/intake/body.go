@@ -28,7 +28,9 @@ func (r *Request) ReadAll(body io.Reader, expected int, mayWait bool) ([]byte, e
 	chunk := make([]byte, 0, min(expected+1, TinyBytes))
 	for {
 		n, err := body.Read(chunk[len(chunk):cap(chunk)])
-		chunk, size = chunk[:len(chunk)+n], size+n
+		chunk = chunk[:len(chunk)+n]
+		size += n
+
 		weight := expected
 		if size <= SmallBytes {
 			weight = 0 // a body of unknown size may still turn out to be small

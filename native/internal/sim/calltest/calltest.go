@@ -1,10 +1,10 @@
 // Package calltest runs the enumeration of failed file calls, for the store and for package rsm.
 //
 // Each scenario runs once without a fault, which lists the file calls of one node. Each of those
-// calls is then made to fail with EIO, unless the same code has already made it for the same file.
+// calls is then made to fail, unless the same code has already made it for the same file.
 // For the snapshots and the store's log, only calls in the same scenario count as such repetitions.
-// A case has a name such as snapshots/start-killed/31/Open/log-00000002/file/powercut, with these
-// parts:
+// A case has a name such as snapshots/start-killed/31/Open/log-00000002/file/powercut/EIO, with
+// these parts:
 //
 //   - The directory, as in the enumeration of damage that package storesim describes. In a cluster
 //     of three, one node lags. There are also "single-large", with a larger log file, and "five".
@@ -19,7 +19,11 @@
 //     (reads or changes), or "all" of them. With "block0" to "block6", a read of the log fails, and
 //     so does the retry of that one block.
 //   - The ending. Once the errors have ended, the node gets a "clean" restart, or all nodes have a
-//     "powercut".
+//     "powercut". Or it is left "alone", and must return, exit, or ask for a restart.
+//   - The error, which is EIO, ENOSPC, EACCES or EMFILE. Only calls that can return it fail.
+//
+// EIO is combined with every pattern and both restarts. Of the other combinations, each call gets a
+// fixed sample, with at least one case for each error in which the node is left alone.
 //
 // No promise, vote or acknowledged write may be forgotten. Unless the scenario has real damage, the
 // restarted node must serve with no other peer than the one that lags.
@@ -29,7 +33,6 @@ package calltest
 
 import (
 	"flag"
-	"hash/crc32"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -42,16 +45,26 @@ import (
 
 var casePattern = flag.String("calls", "", "fail only the file calls that match this `regexp`")
 
-// Run runs one in every stride cases of the scenarios that match a regular expression.
-func Run(t *testing.T, newWriter func(*sim.World) sim.Writer, scenarios string, stride uint32) {
+// A Selection chooses the cases to run. It is either All or Sample.
+type Selection func([]sim.CallCase) []sim.CallCase
+
+// All chooses every case.
+func All(cases []sim.CallCase) []sim.CallCase { return cases }
+
+// Sample chooses one case for each kind of call and file.
+func Sample(cases []sim.CallCase) []sim.CallCase { return sim.SampleOfCalls(cases) }
+
+// Run runs the chosen cases of the scenarios that match a regular expression.
+func Run(t *testing.T, newWriter func(*sim.World) sim.Writer, scenarios string, choose Selection) {
 	cases, err := sim.CallCases(newWriter, regexp.MustCompile(scenarios).MatchString)
 	if err != nil {
 		t.Fatal(err)
 	}
-	wanted, total := regexp.MustCompile(*casePattern), len(cases)
-	cases = slices.DeleteFunc(cases, func(c sim.CallCase) bool {
-		name := c.String()
-		return !wanted.MatchString(name) || crc32.ChecksumIEEE([]byte(name))%stride != 0
+
+	wanted := regexp.MustCompile(*casePattern)
+	total := len(cases)
+	cases = slices.DeleteFunc(choose(cases), func(c sim.CallCase) bool {
+		return !wanted.MatchString(c.String())
 	})
 	if len(cases) == 0 {
 		t.Fatal("no case matches")

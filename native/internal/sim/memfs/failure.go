@@ -1,12 +1,15 @@
 package memfs
 
 import (
-	"fmt"
 	"slices"
 	"syscall"
 )
 
-var errFailedChange = fmt.Errorf("the simulated disk fails: %w", syscall.EIO)
+// A failedChangeError is the error of a change that a method in this file has made fail.
+type failedChangeError struct{ errno syscall.Errno }
+
+func (e failedChangeError) Error() string { return "the simulated disk fails: " + e.errno.Error() }
+func (e failedChangeError) Unwrap() error { return e.errno }
 
 // FailChanges lets the given number of changes succeed, and makes the next count changes fail with
 // EIO. A count of 0 ends the fault. As on Linux, a failed sync marks the file's pages as clean
@@ -64,12 +67,33 @@ func (c Call) IsChange() bool {
 	return false
 }
 
+// CanReturn reports whether Linux can fail such a call with EIO, ENOSPC, EACCES or EMFILE.
+func (c Call) CanReturn(errno syscall.Errno) bool {
+	opensFile := slices.Contains([]string{
+		"Open", "OpenBuffered", "ReadFile", "Create", "List",
+		"SyncDir", "Lock",
+	}, c.Method)
+	switch errno {
+	case syscall.ENOSPC:
+		return c.IsChange() || c.Method == "Lock"
+	case syscall.EACCES:
+		return opensFile || c.Method == "Rename" || c.Method == "Remove" || c.Method == "Free"
+	case syscall.EMFILE:
+		return opensFile
+	}
+	return errno == syscall.EIO
+}
+
 // FailCalls makes each call for which fails returns true fail with EIO, and nil ends the fault. The
 // function must not use the disk. A failed sync behaves as with FailChanges.
-func (d *Disk) FailCalls(fails func(Call) bool) {
+func (d *Disk) FailCalls(fails func(Call) bool) { d.FailCallsWith(syscall.EIO, fails) }
+
+// FailCallsWith is like FailCalls, with the given error.
+func (d *Disk) FailCallsWith(errno syscall.Errno, fails func(Call) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.callFault = fails
+	d.callErrno = errno
 }
 
 // failsCall asks the function of FailCalls. The caller holds mu.
@@ -92,7 +116,7 @@ func (fsys *FS) callError(c Call) error {
 		return nil
 	}
 	fsys.failedReads++
-	return syscall.EIO
+	return fsys.disk.callErrno
 }
 
 // Failures returns how many calls of this process the methods in this file have made fail. Every

@@ -32,6 +32,7 @@ type Disk struct {
 
 	changeFault, readFault passingFault
 	callFault              func(Call) bool // see FailCalls
+	callErrno              syscall.Errno   // the error of those calls
 }
 
 type directory map[string]*inode
@@ -232,9 +233,13 @@ func (fsys *FS) mutateDisk(c Call, f func(*Disk) error) error {
 	if fsys.processKilled {
 		return syscall.EIO
 	}
-	if d.changeFault.hits() || d.failsCall(c) {
+	if d.changeFault.hits() {
 		fsys.failedChanges++
-		return errFailedChange
+		return failedChangeError{syscall.EIO}
+	}
+	if d.failsCall(c) {
+		fsys.failedChanges++
+		return failedChangeError{d.callErrno}
 	}
 	return f(d)
 }
@@ -448,7 +453,7 @@ func (f fileHandle) Sync() error {
 		f.unsyncedWrites = nil
 		return nil
 	})
-	if err == errFailedChange {
+	if _, failed := err.(failedChangeError); failed {
 		f.fileSystem.disk.mu.Lock()
 		defer f.fileSystem.disk.mu.Unlock()
 		f.abandonUnsyncedWrites()

@@ -19,6 +19,7 @@
 //   - After the other faults, one store of three or five diverges. Nodes then crash, stall and lose
 //     their links, and the wrong node's log is damaged.
 //   - A link has high latency, low bandwidth or packet loss, or is cut in one or both directions.
+//     The delay of a node's links grows gradually, sometimes until pings time out.
 //   - Clients overload a node, or send writes that are large enough to be split into parts.
 //   - An operator adds, removes, re-adds or replaces members, or adds a witness.
 //

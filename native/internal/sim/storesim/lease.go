@@ -67,7 +67,9 @@ func (w *kvWorkload) keepLeaseAlive(l *trackedLease, p *sim.Process, pause time.
 			l.renewalRequestedAt = cmp.Or(l.renewalRequestedAt, sentAt)
 			leases, err := kvNodeOfProcess(p).KeepAlive(context.Background(), []int64{l.id})
 			if err == nil && leases[0].TTL > 0 {
-				l.renewalsLeft, nextNode, next = l.renewalsLeft-1, p, l.ttl/3
+				l.renewalsLeft--
+				nextNode = p
+				next = l.ttl / 3
 				w.onLeaseRenewed(l, sentAt)
 			}
 		}, func() { w.keepLeaseAlive(l, nextNode, next) })

@@ -233,7 +233,8 @@ func (d *backupDir) reportOtherClusters(out io.Writer, cluster uint64) {
 	var count, bytes int64
 	for _, b := range all {
 		if b.cluster != fmt.Sprintf("%016x", cluster) {
-			count, bytes = count+1, bytes+b.bytes
+			count++
+			bytes += b.bytes
 		}
 	}
 	if count > 0 {

@@ -48,6 +48,9 @@ var (
 
 // downloadFrom copies a backup from b.endpoint to out, verifies it, and completes b.
 func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *backupOutput) error {
+	if err := f.connection.AwaitLookup(ctx, b.endpoint); err != nil {
+		return err
+	}
 	conn, err := f.connection.Connect(b.endpoint)
 	if err != nil {
 		return err
@@ -239,8 +242,13 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	if b.stale {
 		url += "?" + backup.StaleQuery
 	}
-	transport := &http.Transport{TLSClientConfig: config, TLSHandshakeTimeout: backupCallTimeout,
-		DialContext: (&net.Dialer{Timeout: backupCallTimeout}).DialContext, ForceAttemptHTTP2: true}
+
+	transport := &http.Transport{
+		TLSClientConfig:     config,
+		TLSHandshakeTimeout: backupCallTimeout,
+		DialContext:         remote.Dial,
+		ForceAttemptHTTP2:   true,
+	}
 	defer transport.CloseIdleConnections()
 
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)

@@ -119,7 +119,9 @@ func (f *benchFlags) run(ctx context.Context, operation string, out, log io.Writ
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	dialing, cancel := context.WithTimeout(ctx, remote.RequestTimeout)
+
+	dialing, cancel := context.WithTimeout(ctx,
+		remote.RequestTimeout+remote.LookupAllowance(node.Endpoint))
 	defer cancel()
 	client, err := pipeline.Dial(dialing, address, config)
 	if err != nil {

@@ -112,6 +112,7 @@ type quotaGauge struct {
 
 func newQuotaGauge(address string, config *tls.Config) quotaGauge {
 	transport := &http.Transport{TLSClientConfig: config, DisableCompression: true}
+	transport.DialContext = remote.Dial
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		address = "localhost"
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -36,7 +36,7 @@ The exit code is 0 on success, 1 if the request was refused or its outcome is un
 argument is invalid.`,
 		Example: `  synod level
   synod level raise 4 --endpoint 10.0.0.1:2379`,
-		Args: cli.NoArgs,
+		Args: cli.OnlySubcommands,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return f.run(c.Context(), c.OutOrStdout(), 0)
 		},

@@ -75,13 +75,7 @@ if a flag is invalid.`,
   synod member list --endpoint https://10.0.0.1:2379 --cacert ca.crt --cert client.crt \
     --key client.key
   synod member lead 2`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cli.BadInputf("unknown command %q; see `synod member --help`",
-					"member "+args[0])
-			}
-			return nil
-		},
+		Args: cli.OnlySubcommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	f.register(c.PersistentFlags())

@@ -43,7 +43,9 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 	var kept *adminapi.MemberAnswer
 	for i, a := range answers {
 		if a != nil && a.Self.Node == node {
-			f.endpoint, kept, found = list[i], a, found+1
+			f.endpoint = list[i]
+			kept = a
+			found++
 		}
 	}
 	if found != 1 {

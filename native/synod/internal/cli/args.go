@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -59,18 +59,12 @@ func CheckDirectory(dir string, number int, cluster string, window int) error {
 	}
 	// Check the cluster name only for a new directory. An existing directory has stored its name,
 	// and the node rejects any other.
-	if isNewDirectory(dir) {
+	if datafile.HoldsData(dir) != datafile.Yes {
 		if why := describeUnexpandedShellSyntax(cluster); why != "" {
 			return fmt.Errorf("--cluster %q %s", cluster, why)
 		}
 	}
 	return CheckNewPath(dir)
-}
-
-// isNewDirectory reports whether no node has used a data directory yet.
-func isNewDirectory(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "DISK"))
-	return err != nil
 }
 
 // CheckNewPath rejects a data directory that does not exist and whose path contains unexpanded

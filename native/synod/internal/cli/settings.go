@@ -242,44 +242,6 @@ func WithoutSettings(environment []string) []string {
 	})
 }
 
-// didYouMean returns a "did you mean" suffix with the known name that is closest to name, or "" if
-// none is close. write formats each known name before the comparison.
-func didYouMean(write func(string) string, name string, known []string) string {
-	names := cobra.Command{}
-	for _, k := range known {
-		names.AddCommand(&cobra.Command{Use: write(k), Run: func(*cobra.Command, []string) {}})
-	}
-	for names.SuggestionsMinimumDistance = range 3 { // the closest first
-		if like := names.SuggestionsFor(name); len(like) > 0 {
-			return "; did you mean " + like[0] + "?"
-		}
-	}
-	return ""
-}
-
-// SuggestFlag returns a suffix for an error about an unknown flag: advice if it is an etcd flag, or
-// a similar flag of c. It returns "" if it has no suggestion.
-func SuggestFlag(c *cobra.Command, err error) string {
-	unknown := (*pflag.NotExistError)(nil)
-	if !errors.As(err, &unknown) {
-		return ""
-	}
-	// etcd also accepts long flags with a single hyphen.
-	name, _, _ := strings.Cut(cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()),
-		"=")
-	if advice := adviceForEtcdFlag(name); advice != "" && c.Flags().Lookup("data-dir") != nil {
-		return "; that is a flag of etcd; " + advice
-	}
-	var known []string
-	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			known = append(known, f.Name)
-		}
-	})
-	return didYouMean(func(s string) string { return "--" + s }, "--"+unknown.GetSpecifiedName(),
-		known)
-}
-
 // NodeNumber is the value of --node.
 type NodeNumber int
 

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -157,6 +158,7 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 		c.Run, c.RunE = nil, func(c *cobra.Command, args []string) error {
 			detached, err := f.detach(c)
 			if err == nil {
+				warnOfIgnoredArguments(c, args)
 				run(detached, args) // it exits the process if it fails
 			}
 			return err
@@ -170,7 +172,18 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 		if len(args) == 0 {
 			return nil
 		}
-		return cli.Failed(fmt.Errorf("unknown command %q; see `%s --help`", args[0],
-			c.CommandPath()))
+		return cli.Failed(fmt.Errorf("unknown command %q%s", args[0],
+			cli.WithHelp(cli.SuggestCommand(c, args[0]), c, "commands")))
+	}
+}
+
+// warnOfIgnoredArguments reports the arguments that etcdctl drops silently, such as the second word
+// of an unquoted value. They are not an error, because scripts for etcdctl must keep working.
+func warnOfIgnoredArguments(c *cobra.Command, args []string) {
+	takesKey := c.Parent() == c.Root() || c.Parent().Name() == "ctl"
+	if takesKey && slices.Contains([]string{"put", "get", "del"}, c.Name()) && len(args) > 2 {
+		fmt.Fprintf(c.ErrOrStderr(),
+			"synod: warning: %s uses only its first two arguments, but got %d; put quotes around a key or value that contains spaces\n",
+			c.Name(), len(args))
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/lookup"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
@@ -82,7 +83,7 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 	}
 
 	detached := &cobra.Command{Use: c.Use}
-	detached.Flags().AddFlagSet(c.Flags())
+	f.limitLookups(c.Flags())
 	endpoints := sync.OnceValue(func() []string {
 		list, exit := f.findEndpoints(c)
 		if exit != nil {
@@ -98,10 +99,46 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 				c.Flag(name).Changed = false
 			}
 		}
+
+		etcdctlEndpoints.Store(&list)
 		return list
 	})
+
+	f.allowForLookups(detached.Flags(), c.Flags(), endpoints)
+	detached.Flags().AddFlagSet(c.Flags())
 	detached.Flags().AddFlag(&pflag.Flag{Name: "endpoints", Value: lazyList(endpoints)})
 	return detached, nil
+}
+
+// limitLookups makes the timeouts that the user has set apply to the lookup of a name too.
+func (f *ctlFlags) limitLookups(flags *pflag.FlagSet) {
+	limit := lookup.Timeout
+	if flags.Changed("dial-timeout") {
+		limit = min(limit, max(f.dialTimeout, remote.DialTimeout))
+	}
+	if flags.Changed("command-timeout") {
+		limit = min(limit, max(f.dialTimeout, f.commandTimeout))
+	}
+	if limit < lookup.Timeout {
+		f.connection.LookupLimit = limit
+	}
+}
+
+// allowForLookups defines those of etcdctl's timeouts that the user has not set. Reading one waits
+// for the endpoints, so that it begins only after their lookup.
+func (f *ctlFlags) allowForLookups(detached, original *pflag.FlagSet, endpoints func() []string) {
+	for _, name := range [...]string{"dial-timeout", "command-timeout"} {
+		if original.Changed(name) {
+			continue
+		}
+		usual, _ := original.GetDuration(name) // newCtlFlags has defined it
+		detached.AddFlag(&pflag.Flag{
+			Name: name,
+			Value: lazyDuration(func() time.Duration {
+				return usual + f.connection.ProxyAllowance(endpoints()[0])
+			}),
+		})
+	}
 }
 
 // applyEtcdctlVariables sets the flags that are still unset from ETCDCTL_ variables. These come
@@ -128,13 +165,18 @@ func (f *ctlFlags) applyEtcdctlVariables(flags *pflag.FlagSet) (err error) {
 // findEndpoints checks that a node answers, and returns the endpoints for etcd's client, which
 // would only report an exceeded deadline, or wait forever.
 func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
-	cluster := remote.Flags{Endpoints: f.connection.Endpoints, CertFiles: f.connection.CertFiles}
+	cluster := remote.Flags{
+		Endpoints:   f.connection.Endpoints,
+		CertFiles:   f.connection.CertFiles,
+		LookupLimit: f.connection.LookupLimit,
+	}
 	if err := cluster.Validate(); err != nil {
 		return nil, &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
 	}
 
 	list, asksEach := cluster.Endpoints.List, c.Parent().Name() == "endpoint"
 	if asksEach && f.format != "simple" {
+		awaitLookups(c, &cluster)
 		return list, nil // a script expects an entry for each endpoint, even if all are down
 	}
 
@@ -153,6 +195,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 		wouldLockOut(c.Context(), &cluster, node.Endpoint):
 		return nil, &cli.Exit{Code: cobrautl.ExitError, Err: errLockout}
 	case asksEach || c.Name() == "defrag":
+		awaitLookups(c, &cluster)
 		return list, nil
 	case c.Parent().Name() == "snapshot": // it refuses a list
 		return []string{node.Endpoint}, nil
@@ -170,8 +213,32 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 
 	// etcd's client uses TLS either with all endpoints or with none.
 	secure := f.connection.UsesTLS(node.Endpoint)
-	return slices.DeleteFunc(slices.Clone(list),
-		func(endpoint string) bool { return f.connection.UsesTLS(endpoint) != secure }), nil
+	list = slices.DeleteFunc(slices.Clone(list),
+		func(endpoint string) bool { return f.connection.UsesTLS(endpoint) != secure })
+
+	// Through a proxy, the client uses the first endpoint that it can reach.
+	if remote.ProxyFor(node.Endpoint) != nil {
+		at := slices.Index(list, node.Endpoint)
+		list = slices.Concat(list[at:], list[:at])
+	}
+
+	return list, nil
+}
+
+// awaitLookups looks up the names of all endpoints, for a command that asks each of them. It prints
+// any failure, for which etcd's client would only report an exceeded deadline.
+func awaitLookups(c *cobra.Command, cluster *remote.Flags) {
+	failures := make([]error, len(cluster.Endpoints.List))
+	var all sync.WaitGroup
+	for i, endpoint := range cluster.Endpoints.List {
+		all.Go(func() { failures[i] = cluster.AwaitLookup(c.Context(), endpoint) })
+	}
+	all.Wait()
+	for _, err := range failures {
+		if err != nil {
+			fmt.Fprintln(c.ErrOrStderr(), "synod:", err)
+		}
+	}
 }
 
 // awaitNode repeats FindNode for --dial-timeout, because a script may just have started the node.
@@ -200,3 +267,15 @@ func (lazyList) Type() string { return "stringSlice" }
 
 // Set implements pflag.Value.
 func (lazyList) Set(string) error { return errors.ErrUnsupported }
+
+// lazyDuration is like lazyList, for a duration.
+type lazyDuration func() time.Duration
+
+// String implements pflag.Value.
+func (l lazyDuration) String() string { return l().String() }
+
+// Type implements pflag.Value.
+func (lazyDuration) Type() string { return "duration" }
+
+// Set implements pflag.Value.
+func (lazyDuration) Set(string) error { return errors.ErrUnsupported }

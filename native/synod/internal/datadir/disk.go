@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/examine"
 	"github.com/synodlab/synod/native/internal/engine/plain"
@@ -28,13 +29,7 @@ func DiskCommand() *cobra.Command {
 
 Stop the node first. While the directory is in use, 'inspect' shows only a few details and
 'verify' does not run. To check a running node, use 'synod status'.`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cli.BadInputf("unknown command %q; see `synod disk --help`",
-					"disk "+args[0])
-			}
-			return nil
-		},
+		Args: cli.OnlySubcommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newInspectOrVerifyCommand("inspect",
@@ -266,9 +261,10 @@ func printVerifyReport(out io.Writer, d *directoryReport) {
 // printDivergence warns of a wrong state, which no checksum reveals.
 func printDivergence(out io.Writer, d *directoryReport) {
 	for _, f := range d.Files {
-		if f.Name == storage.VerdictFile {
-			fmt.Fprintf(out, "WARNING: the file %s records that this node's state differs from "+
-				"the majority's.\nDo not recover a cluster from this directory.\n", f.Name)
+		if f.Name == datafile.Verdict {
+			fmt.Fprintf(out, "WARNING: the file %s records that this node's state differs from the majority's.\n"+
+				"Do not recover a cluster from this directory, but keep it, because it may hold writes that the others lack.\n",
+				f.Name)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/backupfile"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -152,9 +153,6 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 	return checkEmptyDir(f.dir)
 }
 
-// lostAndFoundDir exists at the root of a mounted file system, even if that is otherwise empty.
-const lostAndFoundDir = "lost+found"
-
 // checkEmptyDir returns an error unless dir is empty or does not exist.
 func checkEmptyDir(dir string) error {
 	files, err := os.ReadDir(dir)
@@ -162,8 +160,7 @@ func checkEmptyDir(dir string) error {
 		return nil
 	}
 	for _, f := range files {
-		// A restore that fails to lock the directory leaves LOCK, which holds no data.
-		if f.Name() != lostAndFoundDir && f.Name() != "LOCK" {
+		if !datafile.MayBeInEmptyDir(f.Name()) {
 			return fmt.Errorf("--data-dir %s is not empty; choose a new directory", dir)
 		}
 	}
@@ -339,7 +336,7 @@ func emptyDir(dir string) error {
 	}
 	// The snapshot goes first and DISK late, so that a node refuses what a failed removal leaves.
 	for _, file := range slices.Backward(files) {
-		if err == nil && file.Name() != lostAndFoundDir {
+		if err == nil && file.Name() != datafile.LostAndFound {
 			err = os.Remove(filepath.Join(dir, file.Name()))
 		}
 	}

@@ -19,11 +19,11 @@
 // forwards a node's endpoints to node 1, and serves these itself:
 //
 //   - /cluster.json lists the nodes, with the fields name, trace, kv, client, control and pid. The
-//     UI can kill and restart only a node that has control, which holds the path nodes/N. health,
+//     page can kill and restart only a node that has control, which holds the path nodes/N. health,
 //     space and observer are those of the leader, or else of another running node. tour holds the
 //     progress and the results of the steps.
 //   - /nodes/N/trace and /nodes/N/kv are the WebSockets of node N.
-//   - POST /nodes/N/stop, POST /nodes/N/restart, POST /steps/STEP and POST /reset require the UI's
-//     own Origin header. They return 204, or 409 with the reason for a failure. A step runs in the
-//     background, and any of the other three requests ends it without a result.
+//   - POST /nodes/N/stop, POST /nodes/N/restart, POST /steps/STEP and POST /reset require the
+//     page's own Origin header. They return 204, or 409 with the reason for a failure. A step runs
+//     in the background, and any of the other three requests ends it without a result.
 package play

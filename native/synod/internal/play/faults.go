@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // A fault is the harm that a step does to one node.
@@ -44,8 +46,9 @@ func (s *step) damage() error {
 	if err := s.kill(); err != nil {
 		return err
 	}
-	dir, key := nodeDataDir(s.cluster.dir, s.victim.id), []byte(s.writer.prefix)
-	segments, err := fs.Glob(os.DirFS(dir), "log-*")
+	dir := nodeDataDir(s.cluster.dir, s.victim.id)
+	key := []byte(s.writer.prefix)
+	segments, err := fs.Glob(os.DirFS(dir), datafile.SegmentPrefix+"*")
 	if err != nil {
 		return err
 	}

@@ -99,10 +99,18 @@ func (t *tour) start(name string) error {
 	if s.hitsLeader {
 		s.victim, s.through = s.through, s.victim
 	}
-	t.latest, t.started = s, t.started+1
-	s.writer.prefix, s.writer.began = fmt.Sprintf("play/%d/", t.started), time.Now()
-	s.report = StepReport{Name: name, Phase: "writing", Node: s.victim.id, Through: s.through.id,
-		Prefix: s.writer.prefix, Chart: []int{}}
+	t.latest = s
+	t.started++
+	s.writer.prefix = fmt.Sprintf("play/%d/", t.started)
+	s.writer.began = time.Now()
+	s.report = StepReport{
+		Name:    name,
+		Phase:   "writing",
+		Node:    s.victim.id,
+		Through: s.through.id,
+		Prefix:  s.writer.prefix,
+		Chart:   []int{},
+	}
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancelCause(c.ctx)
 	go s.run(ctx)

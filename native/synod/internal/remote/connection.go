@@ -26,6 +26,8 @@ type Flags struct {
 	Endpoints      EndpointList
 	CertFiles      certs.Files
 	User, password string
+	// LookupLimit replaces lookup.Timeout if the user has asked for a shorter timeout.
+	LookupLimit time.Duration
 }
 
 func (f *Flags) registerCertFlags(flags *pflag.FlagSet) {
@@ -98,7 +100,8 @@ func (f *Flags) connectAndNotify(endpoint string,
 	if err != nil {
 		return nil, err
 	}
-	transport := insecure.NewCredentials()
+
+	var transport credentials.TransportCredentials = plaintextTransport{insecure.NewCredentials()}
 	if config != nil {
 		transport = credentials.NewTLS(config)
 	}
@@ -110,6 +113,11 @@ func (f *Flags) connectAndNotify(endpoint string,
 		opts = append(opts, grpc.WithContextDialer(
 			func(ctx context.Context, _ string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, "unix", path)
+			}))
+	} else if ProxyFor(endpoint) == nil { // a custom dialer turns off gRPC's support for proxies
+		opts = append(opts, grpc.WithContextDialer(
+			func(ctx context.Context, address string) (net.Conn, error) {
+				return Dial(ctx, "tcp", address)
 			}))
 	}
 
@@ -154,11 +162,15 @@ func (f *Flags) ExplainRefusal(cause error) error {
 // errorHints map parts of gRPC's error texts to advice about the flag that probably caused the
 // error. The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
 var errorHints = []struct{ text, hint string }{
-	{"HTTP/1.1 header", "the node requires TLS: use https:// and --cacert, plus --cert and " +
-		"--key if it requires client certificates, or name the administrator's folder with " +
-		"--config; otherwise this is not its client port"},
-	{"does not look like a TLS handshake", "the node does not use TLS: put http:// before " +
-		"its address, or leave out the certificate flags"},
+	{
+		"HTTP/1.1 header",
+		"the node requires TLS: use https:// and --cacert, plus --cert and --key if it requires client certificates, or name the administrator's folder with --config",
+	},
+	{errPlainHTTP.Error(), "this is not the node's client port, and may be the port of its page"},
+	{
+		"does not look like a TLS handshake",
+		"the node does not use TLS: put http:// before its address, or leave out the certificate flags",
+	},
 	{"certificate required", "the node requires a client certificate: use --cert and --key"},
 	{"signed by unknown authority", "--cacert must name the CA that signed the node's certificate"},
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
@@ -189,6 +201,10 @@ var errorHints = []struct{ text, hint string }{
 	{"server preface", ConnectionClosedHint},
 	{"broken pipe", ConnectionClosedHint},
 	{"no application protocol", "this is not the node's client port"},
+	{
+		"unknown service synod.",
+		"this server is not a Synod node, and may be etcd; remove it from your endpoints",
+	},
 	{"unexpected HTTP status code", "this is not the node's client port"},
 }
 

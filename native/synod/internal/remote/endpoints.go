@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,8 +15,6 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
-
-	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 const (
@@ -99,8 +95,8 @@ type ProbeResult struct {
 
 // FindNode returns the first endpoint whose node serves clients, or else the one that got furthest.
 // It fails only if nothing answers at all, or if the command's certificate is to blame. An endpoint
-// has the time dial to accept the connection, and the time total to answer. It also calls
-// ResolveLogin.
+// has the time dial to accept the connection, and the time total to answer, both after the lookup
+// of its name. It also calls ResolveLogin.
 //
 // Commands choose their node before they send a change, because they could not safely repeat it at
 // a second one.
@@ -112,15 +108,18 @@ func (f *Flags) FindNode(ctx context.Context,
 
 	list := f.Endpoints.List
 	results := make(chan ProbeResult, len(list))
-	anonymous := &Flags{CertFiles: f.CertFiles} // a health check needs no login
+	// A health check needs no login.
+	anonymous := &Flags{CertFiles: f.CertFiles, LookupLimit: f.LookupLimit}
+
 	var giveUp <-chan time.Time
-	var reasons []string
+	var failures []error
 	for started, ended := 0, 0; ended < len(list) && best.Reach < ReachedServingNode; {
 		var startNext <-chan time.Time
 		if started < len(list) {
 			endpoint := list[started]
 			go func() { results <- anonymous.probe(probing, endpoint, dial, total) }()
-			started, startNext = started+1, time.After(probeStagger)
+			started++
+			startNext = time.After(probeStagger)
 		}
 
 		select {
@@ -130,7 +129,7 @@ func (f *Flags) FindNode(ctx context.Context,
 		case r := <-results:
 			ended++
 			if r.Reach == ReachedNothing {
-				reasons = append(reasons, r.Err.Error())
+				failures = append(failures, r.Err)
 			} else if r.Reach > best.Reach {
 				best = r
 				if r.Reach == ReachedNode {
@@ -146,9 +145,7 @@ func (f *Flags) FindNode(ctx context.Context,
 	if best.Reach > ReachedNothing || ctx.Err() != nil {
 		return best, context.Cause(ctx)
 	}
-	slices.Sort(reasons)
-	return best, fmt.Errorf("%w at %s (%s); %s", ErrNoNode, strings.Join(list, ", "),
-		strings.Join(slices.Compact(reasons), ", "), adviceForSilence(list))
+	return best, explainSilence(list, failures)
 }
 
 // ChooseEndpoint selects the node that a command talks to.
@@ -161,26 +158,40 @@ func (f *Flags) ChooseEndpoint(ctx context.Context) (string, error) {
 	return node.Endpoint, err
 }
 
-// adviceForSilence says what to do if none of the endpoints answers.
-func adviceForSilence(endpoints []string) string {
-	for _, text := range endpoints {
-		e, _ := cli.ParseEndpoint(text)
-		// gRPC chooses its proxy in the same way, even without TLS.
-		request := &http.Request{URL: &url.URL{Scheme: "https", Host: e.Address}}
-		if proxy, _ := http.ProxyFromEnvironment(request); proxy != nil && e.Network == "tcp" {
-			return "https_proxy sends the connection through " + proxy.Host + ", so check that " +
-				"proxy and the cluster, or add the nodes to no_proxy"
+// explainSilence says why none of the endpoints answers, and what to do.
+func explainSilence(endpoints []string, failures []error) error {
+	var reasons []string
+	onlyLookupsFailed := true
+	for _, err := range failures {
+		reasons = append(reasons, err.Error())
+		onlyLookupsFailed = onlyLookupsFailed && errors.As(err, new(*net.DNSError))
+	}
+	slices.Sort(reasons)
+
+	advice := "start the cluster, or name it with --config or --endpoint"
+	if onlyLookupsFailed {
+		advice = "no host name could be looked up, so check the names, and the name servers (DNS) of this machine"
+	}
+	for _, endpoint := range endpoints {
+		if proxy := ProxyFor(endpoint); proxy != nil {
+			advice = "https_proxy sends the connection through " + proxy.Host + ", so check that proxy and the cluster, or add the nodes to no_proxy"
 		}
 	}
-	return "start the cluster, or name it with --config or --endpoint"
+	return fmt.Errorf("%w at %s (%s); %s", ErrNoNode, strings.Join(endpoints, ", "),
+		strings.Join(slices.Compact(reasons), ", "), advice)
 }
 
 func (f *Flags) probe(ctx context.Context, endpoint string,
 	dial, total time.Duration) ProbeResult {
+	if err := f.AwaitLookup(ctx, endpoint); err != nil {
+		return ProbeResult{endpoint, ReachedNothing, err}
+	}
+	allowance := f.ProxyAllowance(endpoint)
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer time.AfterFunc(total, cancel).Stop()
-	dialing := time.AfterFunc(dial, cancel)
+	defer time.AfterFunc(total+allowance, cancel).Stop()
+	dialing := time.AfterFunc(dial+allowance, cancel)
 	defer dialing.Stop()
 	var accepted atomic.Bool
 	conn, err := f.connectAndNotify(endpoint, func() {

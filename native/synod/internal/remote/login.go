@@ -33,10 +33,10 @@ func (f *Flags) ResolveLogin(ctx context.Context) {
 	if _, inline, _ := strings.Cut(f.User, ":"); inline == "" || f.password == "" {
 		return
 	}
+	anonymous := Flags{Endpoints: f.Endpoints, CertFiles: f.CertFiles, LookupLimit: f.LookupLimit}
+	node, _ := anonymous.FindNode(ctx, DialTimeout, RequestTimeout)
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	anonymous := Flags{Endpoints: f.Endpoints, CertFiles: f.CertFiles}
-	node, _ := anonymous.FindNode(ctx, DialTimeout, RequestTimeout)
 	conn, err := anonymous.Connect(node.Endpoint)
 	if err != nil {
 		return // the command itself reports that no node answers

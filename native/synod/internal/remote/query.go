@@ -61,10 +61,14 @@ func SendMemberRequest(ctx context.Context, t *Flags, endpoint string,
 	return answer, nil
 }
 
-// QueryNode asks one node for its member list and its own state.
+// QueryNode asks one node for its member list and its own state. The limit begins after the lookup
+// of its name.
 func (f *Flags) QueryNode(ctx context.Context, address string,
 	limit time.Duration) (*adminapi.MemberAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	if err := f.AwaitLookup(ctx, address); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit+f.ProxyAllowance(address))
 	defer cancel()
 	return SendMemberRequest(ctx, f, address, &adminapi.MemberRequest{Op: "list"})
 }

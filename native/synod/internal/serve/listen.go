@@ -107,8 +107,21 @@ func (p *listenPort) listen(inherit bool) (err error) {
 	if p.network == "unix" {
 		removeStaleSocket(p.address)
 	}
-	p.listener, err = net.Listen(p.network, p.address)
+	p.listener, err = p.open()
 	return err
+}
+
+// open returns a new listener at the port's address.
+func (p *listenPort) open() (net.Listener, error) {
+	host, port, err := net.SplitHostPort(p.address)
+	if p.network != "tcp" || err != nil {
+		return net.Listen(p.network, p.address)
+	}
+	ip, err := listenIP(host)
+	if err != nil {
+		return nil, err
+	}
+	return net.Listen(p.network, net.JoinHostPort(ip, port))
 }
 
 // removeStaleSocket removes a Unix socket that a killed process left behind. It does not remove

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/lookup"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -28,7 +30,7 @@ func (f *serveFlags) listenAtOwnAddress(ports []listenPort, c *node.Config) []li
 	if storage.UsedByRelease05(c.Dir) {
 		return ports
 	}
-	probe, err := net.Listen(own.network, own.address)
+	probe, err := own.open()
 	if err != nil {
 		return ports // the address belongs to a NAT or a tunnel
 	}
@@ -63,17 +65,34 @@ func listenBeyondLoopback(ports []listenPort, c *node.Config) {
 }
 
 func resolvesToLoopback(host string) bool {
-	address, err := net.ResolveIPAddr("ip", host)
-	return err == nil && address.IP.IsLoopback()
+	ip, err := listenIP(host)
+	return err == nil && net.ParseIP(ip).IsLoopback()
+}
+
+// listenNames lets a start wait for a slow name server only once, instead of for each port.
+var listenNames lookup.Names
+
+// listenIP returns the address at which to listen for a host. Like net.Listen, it prefers IPv4.
+func listenIP(host string) (string, error) {
+	ips, err := listenNames.Resolve(context.Background(), host)
+	if err != nil {
+		return "", err
+	}
+	isIPv4 := func(ip string) bool { return net.ParseIP(ip).To4() != nil }
+	return ips[max(slices.IndexFunc(ips, isIPv4), 0)], nil
 }
 
 // explainListenError adds the likely cause to the error of a listener.
 func (sc *serverConfig) explainListenError(port *listenPort, err error) error {
 	switch {
-	case errors.Is(err, syscall.EADDRNOTAVAIL) || errors.As(err, new(*net.DNSError)):
-		return fmt.Errorf("these settings are for node %d on %s, which is not an address of this "+
-			"machine; use this machine's own folder or settings, or, behind NAT, listen on "+
-			"0.0.0.0 (%w)", sc.node.Node, cli.HostOf(port.address), err)
+	case errors.As(err, new(*net.DNSError)):
+		return fmt.Errorf(
+			"node %d cannot look up its name, %s; check that name, and the name servers (DNS) of this machine (%w)",
+			sc.node.Node, cli.HostOf(port.address), err)
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return fmt.Errorf(
+			"these settings are for node %d on %s, which is not an address of this machine; use this machine's own folder or settings, or, behind NAT, listen on 0.0.0.0 (%w)",
+			sc.node.Node, cli.HostOf(port.address), err)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w; node %d may be running already, or another program has its port",
 			err, sc.node.Node)

@@ -202,9 +202,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.IntVar(&f.segmentMiB, "segment-mib", 64,
 		"`SIZE` in MiB of each log file, which is preallocated; on a disk smaller than 2 GiB, the default is 1/32 of the disk, but at least 8")
 	flags.IntVar(&f.snapshotIntervalMiB, "snapshot-mib", 64,
-		"take a snapshot after the log grows by `SIZE` MiB, or by half the size of the last "+
-			"snapshot or of the store if that is more; larger values write less, but make "+
-			"restarts slower")
+		"take a snapshot after the log grows by `SIZE` MiB, or by half the size of the last snapshot or of the store if that is more, or after writes have scanned as many keys as that has bytes; larger values write less, but make restarts slower")
 	f.storeLimits.register(flags)
 
 	flags.BoolVar(&f.exitOnStdinEOF, "until-stdin-ends", false,

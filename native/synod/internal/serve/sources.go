@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -61,7 +62,7 @@ const (
 // This protects folders that have no record, because they are read-only or come from release 0.6.
 func (f *serveFlags) checkDataOfFolder(serviceFolder, serviceData string) error {
 	// A node that joins never creates a cluster.
-	if f.folder == "" || f.join || !isMissing(f.dataDir, "DISK") {
+	if f.folder == "" || f.join || !datafile.LacksManifest(f.dataDir) {
 		return nil
 	}
 	others := []string{filepath.Join(f.folder, cli.FolderData)}
@@ -69,10 +70,10 @@ func (f *serveFlags) checkDataOfFolder(serviceFolder, serviceData string) error 
 		others = append(others, serviceData)
 	}
 	for _, other := range others {
-		if !isMissing(other, "DISK") {
-			return fmt.Errorf("the data directory %s is empty, but the node of %s has used %s; "+
-				"start the node as before, or move its data; to give it a new disk instead, "+
-				"add --join", f.dataDir, f.folder, other)
+		if !holdsNoData(other) {
+			return fmt.Errorf(
+				"the data directory %s is empty, but the node of %s has used %s; start the node as before, or move its data; to give it a new disk instead, add --join",
+				f.dataDir, f.folder, other)
 		}
 	}
 	return nil
@@ -99,13 +100,13 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 		switch {
 		case sameDirectory(other, f.dataDir):
 		case f.folder != "" && other == filepath.Join(f.folder, cli.FolderData) &&
-			isMissing(other, "DISK"):
+			holdsNoData(other):
 			// Every folder of `synod init` has this setting.
-		case isMissing(f.dataDir, "DISK") && !isMissing(other, "DISK"):
-			return fmt.Errorf("%s, which holds no data; stop the node, and move the data there as "+
-				"root on this machine: `mv %s/* %s/ && chown -R synod: %[3]s`", problem,
-				cli.ShellQuote(other), cli.ShellQuote(f.dataDir))
-		case isMissing(f.dataDir, "DISK"):
+		case datafile.LacksManifest(f.dataDir) && !holdsNoData(other):
+			return fmt.Errorf(
+				"%s, which holds no data; stop the node, and move the data there as root on this machine: `mv %s/* %s/ && chown -R synod: %[3]s`",
+				problem, cli.ShellQuote(other), cli.ShellQuote(f.dataDir))
+		case datafile.LacksManifest(f.dataDir):
 			// The operator may have moved the data, and the node would start without it.
 			return fmt.Errorf(
 				"%s, which holds no data; mount the disk there or move the data there, and remove the setting",
@@ -118,11 +119,8 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 	return nil
 }
 
-// isMissing reports whether a path is known not to exist.
-func isMissing(path ...string) bool {
-	_, err := os.Stat(filepath.Join(path...))
-	return os.IsNotExist(err)
-}
+// holdsNoData reports whether a directory is known to hold no data.
+func holdsNoData(dir string) bool { return datafile.HoldsData(dir) == datafile.No }
 
 func sameDirectory(a, b string) bool {
 	first, errA := os.Stat(a)

@@ -11,6 +11,9 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
+// A node starts empty in a directory that has only this file, so it must not turn a guard off.
+const straySnapshot = "snap-2027"
+
 func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
 	for name, c := range map[string]struct {
 		variable, file, dataIn string
@@ -32,6 +35,8 @@ func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
 				require.NoError(t, os.MkdirAll(dir, 0o700))
 			}
 			testenv.WriteFile(t, "./"+c.dataIn+"/DISK", nil)
+			testenv.WriteFile(t, "state/"+straySnapshot, nil)
+			testenv.WriteFile(t, "folder/data/log-archive", nil)
 			testenv.WriteFile(t, "folder/synod.yaml", []byte(c.file))
 			t.Setenv("STATE_DIRECTORY", "state")
 			t.Setenv("SYNOD_AUTO_REPLACE", "5m")
@@ -78,6 +83,8 @@ func TestFolderThatHasRunDoesNotStartEmptyElsewhere(t *testing.T) {
 				require.NoError(t, os.MkdirAll(dir, 0o700))
 			}
 			testenv.WriteFile(t, "./"+c.dataIn+"/DISK", nil)
+			testenv.WriteFile(t, "volume/"+straySnapshot, nil)
+			testenv.WriteFile(t, "node/data/log-archive", nil)
 			f := serveFlags{folder: c.folder, dataDir: c.uses, join: c.join}
 			err := f.checkDataOfFolder("etc", "state")
 			require.Equal(t, c.refuses, err != nil, "%v", err)

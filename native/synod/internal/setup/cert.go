@@ -75,13 +75,7 @@ it into the CA's list.`,
   synod cert show certs/node-1.crt
   synod cert renew
   synod cert revoke certs/alice.crt`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cli.BadInputf("unknown command %q; see `synod cert --help`",
-					"cert "+args[0])
-			}
-			return nil
-		},
+		Args: cli.OnlySubcommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	flags := c.PersistentFlags()

@@ -162,6 +162,25 @@ func TestRestoreSparesAFolderWhoseDataIsElsewhere(t *testing.T) {
 	require.NoError(t, certOf(t, "node-1").VerifyHostname("a"))
 }
 
+func TestRestoreSparesAFolderThatMayHoldData(t *testing.T) {
+	enterNewCluster(t)
+	data := filepath.Join("node-1", "data")
+	requireRefusal := func() {
+		t.Helper()
+		require.ErrorContains(t, runInit("--restore z"), "a node's data")
+	}
+
+	// A loop of links makes every lookup fail, even for root.
+	require.NoError(t, os.RemoveAll(data))
+	require.NoError(t, os.Symlink("data", data))
+	requireRefusal()
+
+	require.NoError(t, os.Remove(data))
+	require.NoError(t, os.Mkdir(data, 0o700))
+	testenv.WriteFile(t, filepath.Join(data, "log-00000001"), nil)
+	requireRefusal()
+}
+
 func TestMoveChangesOnlyAddresses(t *testing.T) {
 	enterNewCluster(t)
 	const file = "node-3/synod.yaml"

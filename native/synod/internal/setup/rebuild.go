@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/folder"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -128,20 +129,20 @@ func (p *plan) placeReplacements(hosts []string) (err error) {
 func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
 	dir := p.Folder(m)
 	// Copying such a folder to a machine would start a node from an old copy of its data.
-	if exists(filepath.Join(dir, cli.FolderData, "DISK")) {
+	switch data := filepath.Join(dir, cli.FolderData); datafile.HoldsData(data) {
+	case datafile.Yes:
 		return "it holds a node's data"
+	case datafile.Unknown:
+		return data + " cannot be read, so it may hold a node's data"
 	}
 
 	record, _, err := folder.ReadRecord(folder.RecordPath(dir, m.Number))
 	if err != nil {
 		return fmt.Sprintf("its record cannot be read, so a node may be using it (%v)", err)
 	}
-	if record.DataDir != "" {
-		// A directory that only the node's user can read may hold data too.
-		_, err := os.Stat(filepath.Join(record.DataDir, "DISK"))
-		if !errors.Is(err, os.ErrNotExist) {
-			return "a node uses it with the data directory " + record.DataDir
-		}
+	// A directory that only the node's user can read may hold data too.
+	if record.DataDir != "" && datafile.HoldsData(record.DataDir) != datafile.No {
+		return "a node uses it with the data directory " + record.DataDir
 	}
 
 	if exists(filepath.Join(dir, cli.FolderSettings)) {

@@ -29,8 +29,8 @@ func (s *survey) endpointConditions() (set health.Set) {
 		switch a := e.Answer; {
 		case a == nil && len(s.Errs) > 0: // it is probably a member that is already reported
 		case a == nil:
-			set.Add(health.EndpointUnused.Saying("the endpoint %s does not answer: %s", e.Address,
-				remote.ErrorWithHint(e.Err)))
+			set.Add(health.EndpointUnused.Saying("the endpoint %s does not answer as a node: %s",
+				e.Address, remote.ErrorWithHint(e.Err)))
 		case a.Self == nil || s.isInReport(a):
 		case remote.DifferentClusters(best, a):
 			set.Add(health.ClustersDiffer.Saying(

@@ -1,0 +1,138 @@
+// Package datafile names the files of a node's data directory, and says whether a directory holds
+// a node's data. core/docs/formats.md links to the formats of the files.
+//
+// Earlier releases look for these names, so none of them may change.
+package datafile
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// These are the files of the log and the snapshots that have fixed names.
+const (
+	// Manifest holds the disk's ID and the range of its log segments.
+	Manifest = "DISK"
+	// Lock is locked by the process that uses the directory. It holds no data.
+	Lock = "LOCK"
+	// FirstSummary and SecondSummary are the two copies of the log's summary.
+	FirstSummary  = "SUMMARY-1"
+	SecondSummary = "SUMMARY-2"
+	// NextSegment is the next log segment, in preparation.
+	NextSegment = "next"
+	// SpareSegment is a discarded segment that the log can reuse on a full disk.
+	SpareSegment = "spare"
+	// Ballast reserves a little space. It is deleted when the disk is too full to write the
+	// manifest or another small file.
+	Ballast = "ballast"
+	// TempSnapshot is a snapshot that is being written.
+	TempSnapshot = "snapshot.new"
+	// IncomingSnapshot is a snapshot that is being fetched from another node.
+	IncomingSnapshot = "snapshot.part"
+	// Probe exists only during a test of the file system.
+	Probe = "probe"
+	// Salvaged was left by the repairs of release 0.3.
+	Salvaged = "SALVAGED"
+	// LostAndFound exists at the root of a mounted file system, even if that is otherwise empty.
+	LostAndFound = "lost+found"
+)
+
+// These begin or end the names of whole families of files.
+const (
+	// SegmentPrefix is followed by the number of a log segment.
+	SegmentPrefix = "log-"
+	// SnapshotPrefix is followed by the last slot of a snapshot.
+	SnapshotPrefix = "snap-"
+	// ExportPrefix marks a temporary snapshot for a peer or a backup.
+	ExportPrefix = "export-"
+	// FlightPrefix marks a file of the flight recorder.
+	FlightPrefix = "flight-"
+	// SurvivorPrefix marks the copy of a survivor's file, during a recovery.
+	SurvivorPrefix = "survivor-"
+	// DamagedPrefix marks a damaged file that has been replaced. No release reads such a file, but
+	// an operator may still be able to recover data from it.
+	DamagedPrefix = "damaged-"
+	// ForeignPrefix marks a file that belongs to another disk or cluster. Unlike a damaged file, it
+	// is kept even when space is short, because it may be somebody's only copy.
+	ForeignPrefix = "foreign-"
+	// UnfinishedSuffix marks the next version of a small file, until a rename completes it.
+	UnfinishedSuffix = ".new"
+)
+
+// Summaries lists both copies of the log's summary.
+var Summaries = [2]string{FirstSummary, SecondSummary}
+
+// IsSegment reports whether a name belongs to a segment of the log.
+func IsSegment(name string) bool { return strings.HasPrefix(name, SegmentPrefix) }
+
+// IsSnapshot reports whether a name belongs to a complete snapshot.
+func IsSnapshot(name string) bool { return strings.HasPrefix(name, SnapshotPrefix) }
+
+// IsSummary reports whether a name belongs to a copy of the log's summary.
+func IsSummary(name string) bool { return name == FirstSummary || name == SecondSummary }
+
+// IsData reports whether a file shows that a node has used its directory.
+func IsData(name string) bool {
+	return name == Manifest || IsSegment(name) || IsSnapshot(name) || IsSummary(name)
+}
+
+// MayBeInEmptyDir reports whether a directory that has such a file still counts as empty. A restore
+// that fails to lock a directory leaves Lock behind.
+func MayBeInEmptyDir(name string) bool { return name == Lock || name == LostAndFound }
+
+// An Answer is the result of HoldsData. A step that cannot be undone requires No.
+type Answer int
+
+// The answer is Unknown if a lookup fails, as in a directory that only the node's user can read.
+const (
+	Unknown Answer = iota
+	No
+	Yes
+)
+
+// LacksManifest reports whether a directory is known to have no manifest. A node may start empty
+// there, even if the names of other files suggest data.
+func LacksManifest(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, Manifest))
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// HoldsData reports whether a directory holds a node's data. One that does not exist holds none.
+func HoldsData(dir string) Answer {
+	// This works even without the permission to list the directory.
+	_, err := os.Stat(filepath.Join(dir, Manifest))
+	if err == nil {
+		return Yes
+	}
+	if errors.Is(err, syscall.ENOTDIR) {
+		return No
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return Unknown
+	}
+
+	// A node can rebuild a lost manifest from the other files.
+	entries, err := os.ReadDir(filepath.Clean(dir))
+	for _, e := range entries {
+		if IsData(e.Name()) && !isLookalike(e.Name()) {
+			return Yes
+		}
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Unknown
+	}
+	return No
+}
+
+// isLookalike reports whether a name only begins like that of a segment or a snapshot, as
+// "log-archive" does. No node reads such a file.
+func isLookalike(name string) bool {
+	_, number, _ := strings.Cut(name, "-")
+	_, err := strconv.ParseUint(number, 10, 64)
+	return (IsSegment(name) || IsSnapshot(name)) && err != nil
+}

@@ -1,0 +1,79 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/synodlab/synod/native/internal/lookup"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// This file keeps the time of a name's lookup out of the commands' own time limits.
+
+// names is shared by all connections of a command, so that it waits for a slow lookup only once.
+var names lookup.Names
+
+// connectTimeout limits a TCP connection, as gRPC does by default. Most callers give up sooner.
+const connectTimeout = 20 * time.Second
+
+// Dial opens a direct TCP connection, and reuses the answer of a slow lookup. It ignores the
+// network, which an http.Transport passes.
+func Dial(ctx context.Context, _, address string) (net.Conn, error) {
+	return lookup.Dial(ctx, names.Resolve, address, connectTimeout)
+}
+
+// ProxyFor returns the proxy through which gRPC reaches an endpoint, or nil.
+func ProxyFor(endpoint string) *url.URL {
+	e, _ := cli.ParseEndpoint(endpoint)
+	if e.Network != "tcp" {
+		return nil
+	}
+	// gRPC chooses its proxy in the same way, even without TLS.
+	request := &http.Request{URL: &url.URL{Scheme: "https", Host: e.Address}}
+	proxy, _ := http.ProxyFromEnvironment(request)
+	return proxy
+}
+
+// hostToLookUp returns the host that this machine connects to for an endpoint, or "".
+func hostToLookUp(endpoint string) string {
+	if proxy := ProxyFor(endpoint); proxy != nil {
+		return proxy.Hostname()
+	}
+	if e, err := cli.ParseEndpoint(endpoint); err == nil && e.Network == "tcp" {
+		return cli.HostOf(e.Address)
+	}
+	return ""
+}
+
+// AwaitLookup waits until the name that leads to an endpoint has been looked up. Call it before a
+// time limit begins.
+func (f *Flags) AwaitLookup(ctx context.Context, endpoint string) error {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(f.LookupLimit, lookup.Timeout))
+	defer cancel()
+	_, err := names.Resolve(ctx, hostToLookUp(endpoint))
+	return err
+}
+
+// SlowAnswer returns the IP addresses of a host if AwaitLookup has just found them, but slowly.
+func SlowAnswer(host string) []string { return names.SlowAnswer(host) }
+
+// LookupAllowance returns the time to add to a limit for a client that does not use Dial, and so
+// repeats the lookup. It is 0 unless AwaitLookup was slow.
+func LookupAllowance(endpoint string) time.Duration {
+	if SlowAnswer(hostToLookUp(endpoint)) != nil {
+		return lookup.Timeout
+	}
+	return 0
+}
+
+// ProxyAllowance is the LookupAllowance of a gRPC client, which repeats only the lookup of a proxy.
+func (f *Flags) ProxyAllowance(endpoint string) time.Duration {
+	if ProxyFor(endpoint) == nil || f.LookupLimit != 0 {
+		return 0
+	}
+	return LookupAllowance(endpoint)
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestMistakenCommandSuggestsTheIntendedOne(t *testing.T) {
+	t.Parallel()
+	for args, suggestion := range map[string]string{
+		"member lsit":                   "did you mean list?",
+		"member delete 2":               "did you mean remove?",
+		"disk verfy data":               "did you mean verify?",
+		"cert rnew":                     "did you mean renew?",
+		"level rase 4":                  "did you mean raise?",
+		"ctl user lsit":                 "did you mean list?",
+		"help membr":                    "did you mean member?",
+		"delete":                        "\tdel\n",
+		"start":                         "\tserve\n",
+		"health":                        "\tstatus\n",
+		"snapshot save":                 "\tbackup\n",
+		"play --port 4000":              "did you mean --base-port?",
+		"status --jsno":                 "did you mean --json?",
+		"member list -w table":          "`synod ctl member list`",
+		"member list --write-out=table": "`synod ctl member list`",
+		"status -wtable":                "`synod ctl endpoint status`",
+	} {
+		_, log, code := run(t, strings.Fields(args)...)
+		assert.NotZero(t, code, args)
+		assert.Contains(t, log, suggestion, args)
+	}
+}
+
+func TestUnrelatedWordGetsNoSuggestion(t *testing.T) {
+	t.Parallel()
+	for _, args := range []string{"play --foam", "member lamp", "run -w table"} {
+		_, log, _ := run(t, strings.Fields(args)...)
+		assert.NotRegexp(t, "did you mean|ctl", log, args)
+		assert.Contains(t, log, "--help", args)
+	}
+}
+
+func TestSynonymsBelongToCommandsThatExist(t *testing.T) {
+	root := rootCommand()
+	for path := range synonyms {
+		c, _, err := root.Find(strings.Fields(path)[1:])
+		require.NoError(t, err)
+		require.Equal(t, path, c.CommandPath())
+	}
+}
+
+func TestWebServerAsEndpointIsNotSaidToRequireTLS(t *testing.T) {
+	t.Parallel()
+	page := httptest.NewServer(http.NotFoundHandler())
+	defer page.Close()
+	for _, args := range []string{"get k", "status", "member list"} {
+		out, log, code := run(t, append(strings.Fields(args), "--endpoint", page.URL)...)
+		assert.NotZero(t, code, args)
+		assert.Contains(t, out+log, "not the node's client port", args)
+		assert.NotContains(t, out+log, "TLS", args)
+	}
+}
+
+func TestPutWarnsOfAnUnquotedValue(t *testing.T) {
+	t.Parallel()
+	c := newProcessCluster(t)
+	c.start(1, "--peers", "1="+c.addrs[0].peer)
+	put := []string{"put", "--endpoint", c.addrs[0].client, "--command-timeout", "1m", "k"}
+
+	_, log, code := run(t, append(put, "hello", "world")...)
+	require.Zero(t, code, log)
+	require.Contains(t, log, "quotes")
+
+	_, log, code = run(t, append(put, "hello world")...)
+	require.Zero(t, code, log)
+	require.NotContains(t, log, "quotes")
+}
