@@ -243,7 +243,8 @@ func (l *apiServerLoad) listPods(ctx context.Context, node int) error {
 		if next.Revision == 0 {
 			next.Revision = r.Header.Revision
 		}
-		next.Key, left = append(r.Kvs[podsPerListPage-1].Key, 0), left-podsPerListPage
+		next.Key = append(r.Kvs[podsPerListPage-1].Key, 0)
+		left -= podsPerListPage
 		if !r.More {
 			next = first
 			left = podCount

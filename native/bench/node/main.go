@@ -51,13 +51,15 @@
 // because of Go's size classes, and the history takes another 0.11 times before each compaction.
 // Snapshots in progress and uncollected garbage keep compacted values for longer.
 //
-// The group quiet takes about an hour and a half. Its rows are idle, files (idle with 1 GiB of
-// files), trickle (one put a second), sessions, connections and renewal. In each round, new
-// clusters of all contenders run at the same time, and /proc gives their CPU time and their bytes
-// for two minutes, times -scale. The sessions are spread over all three nodes. For the connections,
-// the contenders take turns. Those go to the leader, where etcd's renewals are cheapest, and only
-// that node is measured. A round fails if a lease expires. No run lasts as long as the scrubber's
-// rest, so the row files adds four passes a day over 1 GiB to the bytes that it has observed.
+// The group quiet takes almost two hours. Its rows are idle, files (idle with 1 GiB of files),
+// trickle (one put a second), sessions (with a TTL of 10 s), sessions-5s, sessions-4s, connections
+// and renewal. In each round, new clusters of all contenders run at the same time, and /proc gives
+// their CPU time and their bytes for two minutes, times -scale.
+//
+// The sessions are spread over all three nodes. For the connections, the contenders take turns.
+// Those go to the leader, where etcd's renewals are cheapest, and only that node is measured. A
+// round fails if a lease expires. No run lasts as long as the scrubber's rest, so the row files
+// adds four passes a day over 1 GiB to the bytes that it has observed.
 //
 // # Goals
 //

@@ -35,18 +35,55 @@ type quietLoad struct {
 var (
 	quietMetrics = []metricIndex{metricCoreShare, metricWritten, metricRead}
 	quietLoads   = []quietLoad{
-		{workload: quietWorkload("idle", 0, 0.7), metrics: quietMetrics,
-			measure: (*quietRun).measureAllNodes},
-		{workload: quietWorkload("files", 0, 0), metrics: []metricIndex{metricRead}, once: true,
-			measure: (*quietRun).measureFiles, limits: metricSample{metricRead: 5}},
-		{workload: quietWorkload("trickle", 1, 0), metrics: quietMetrics,
-			measure: (*quietRun).measureTrickle, limits: metricSample{metricRead: 2}},
-		{workload: quietWorkload("sessions", 300, 0.8), metrics: quietMetrics,
-			measure: (*quietRun).measureSessions, limits: metricSample{metricWritten: 15}},
-		{workload: quietWorkload("connections", 5000, 0.7), metrics: quietMetrics,
-			measure: (*quietRun).measureConnections, inTurn: true},
-		{workload: quietWorkload("renewal", 1, 0), metrics: []metricIndex{metricP50, metricToPut},
-			measure: (*quietRun).measureLoneRenewal, limits: metricSample{metricToPut: 1.2}},
+		{
+			workload: quietWorkload("idle", 0, 0.7),
+			metrics:  quietMetrics,
+			measure:  (*quietRun).measureAllNodes,
+		},
+		{
+			workload: quietWorkload("files", 0, 0),
+			metrics:  []metricIndex{metricRead},
+			once:     true,
+			measure:  (*quietRun).measureFiles,
+			limits:   metricSample{metricRead: 5},
+		},
+		{
+			workload: quietWorkload("trickle", 1, 0),
+			metrics:  quietMetrics,
+			measure:  (*quietRun).measureTrickle,
+			limits:   metricSample{metricRead: 2},
+		},
+		{
+			workload: quietWorkload("sessions", 300, 0.8),
+			metrics:  quietMetrics,
+			measure:  sessionsWithTTL(10),
+			limits:   metricSample{metricWritten: 15},
+		},
+		{
+			workload: quietWorkload("sessions-5s", 300, 0),
+			metrics:  quietMetrics,
+			measure:  sessionsWithTTL(5),
+			limits:   metricSample{metricWritten: 15},
+		},
+		// These renewals are too urgent to share writes.
+		{
+			workload: quietWorkload("sessions-4s", 300, 0),
+			metrics:  quietMetrics,
+			once:     true,
+			measure:  sessionsWithTTL(4),
+		},
+		{
+			workload: quietWorkload("connections", 5000, 0.7),
+			metrics:  quietMetrics,
+			measure:  (*quietRun).measureConnections,
+			inTurn:   true,
+		},
+		{
+			workload: quietWorkload("renewal", 1, 0),
+			metrics:  []metricIndex{metricP50, metricToPut},
+			measure:  (*quietRun).measureLoneRenewal,
+			limits:   metricSample{metricToPut: 1.2},
+		},
 	}
 )
 

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	sessionTTL, connectionTTL = 10, 60 // in seconds
+	connectionTTL = 60 // in seconds
 	// These describe the scrubber of a Synod node that has peers.
 	scrubBytesPerSecond, scrubRest = 4 << 20, 6 * time.Hour
 )
@@ -82,14 +82,17 @@ func (r *quietRun) measureTrickle(ctx context.Context) (metricSample, error) {
 	return r.measureAllNodes(ctx)
 }
 
-func (r *quietRun) measureSessions(ctx context.Context) (metricSample, error) {
-	err := r.startClients(ctx, sessionTTL, func(i int) (*grpc.ClientConn, error) {
-		return r.connect(ctx, i%servers.Nodes)
-	})
-	if err != nil {
-		return metricSample{}, err
+// sessionsWithTTL returns a measurement of sessions whose TTL is given in seconds.
+func sessionsWithTTL(ttl int64) func(*quietRun, context.Context) (metricSample, error) {
+	return func(r *quietRun, ctx context.Context) (metricSample, error) {
+		err := r.startClients(ctx, ttl, func(i int) (*grpc.ClientConn, error) {
+			return r.connect(ctx, i%servers.Nodes)
+		})
+		if err != nil {
+			return metricSample{}, err
+		}
+		return r.measureAllNodes(ctx)
 	}
-	return r.measureAllNodes(ctx)
 }
 
 func (r *quietRun) measureConnections(ctx context.Context) (metricSample, error) {

@@ -24,7 +24,8 @@ func (b *bench) prepareLoadOnLeader(
 	leader, err := x.Leader(ctx)
 	send := b.runEtcdBenchmark
 	if l.kind == pipelinedPutLoad && x.Name == "synod" {
-		send, l.requests = b.runSynodBench, l.requests*pipelinedRequestCountScale
+		send = b.runSynodBench
+		l.requests *= pipelinedRequestCountScale
 	}
 	return func(ctx context.Context) (metricSample, error) { return send(ctx, x, leader, *l) }, err
 }

@@ -38,9 +38,10 @@ const (
 // A cluster is a group of nodes whose links can be slowed down or cut while they run.
 type cluster struct {
 	servers.Cluster
-	topology     topology
-	inboundLinks [servers.Nodes]forward.Wire // carries all peer traffic into a node
-	network      *netns.Network              // with ownHosts
+	topology        topology
+	inboundLinks    [servers.Nodes]forward.Wire // carries all peer traffic into a node
+	network         *netns.Network              // with ownHosts
+	firstNameServer *netns.NameServer           // with withNameServers
 	// conns reconnect quickly and never retry a request, so that the client adds no pauses.
 	conns []*grpc.ClientConn
 }

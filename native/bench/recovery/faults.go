@@ -33,7 +33,7 @@ func (b *benchRunner) runFaults(ctx context.Context) ([]benchmarkResult, error) 
 		w := b.newRow(f)
 		rows = append(rows, w)
 		switch {
-		case w.load.alone:
+		case w.load.alone || w.load.latency:
 			b.runRow(ctx, w)
 		case w.impact != nil:
 			withImpact = append(withImpact, w)

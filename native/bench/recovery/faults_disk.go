@@ -29,22 +29,22 @@ const diskCalls = "pwrite64,pwritev,pwritev2,fsync,fdatasync,fallocate"
 var logCall = regexp.MustCompile(`\(\d+<[^>]*(/log-[^/>]*|\.wal|/db)>`)
 
 func (r *round) stallDisks(ctx context.Context) (func() error, error) {
-	return r.inject(ctx, "delay_enter=3600s")
+	return r.inject(ctx, diskCalls, "delay_enter=3600s")
 }
 
 func (r *round) failDisks(ctx context.Context) (func() error, error) {
-	return r.inject(ctx, "error=EIO")
+	return r.inject(ctx, diskCalls, "error=EIO")
 }
 
-// inject makes strace tamper with all of the victims' diskCalls, and waits until that has hit
+// inject makes strace tamper with some of the victims' system calls, and waits until that has hit
 // their logs.
-func (r *round) inject(ctx context.Context, action string) (func() error, error) {
+func (r *round) inject(ctx context.Context, calls, action string) (func() error, error) {
 	tracers := map[int]*exec.Cmd{}
 	output := func(i int) string { return r.DataDir(i) + ".strace" }
 	for _, i := range r.victims {
 		tracers[i] = exec.CommandContext(ctx, "strace", "-f", "-qq", "-y", "-o", output(i),
 			"-p", strconv.Itoa(r.Processes[i].Process.Pid), "-e", "signal=none",
-			"-e", "trace="+diskCalls, "-e", "inject="+diskCalls+":"+action)
+			"-e", "trace="+calls, "-e", "inject="+calls+":"+action)
 		tracers[i].Stderr = os.Stderr
 		if err := tracers[i].Start(); err != nil {
 			return nil, err
@@ -62,7 +62,7 @@ func (r *round) inject(ctx context.Context, action string) (func() error, error)
 	return detach, pollUntil(ctx, "strace to intercept a write", func() bool {
 		hit := 0
 		for _, i := range r.victims {
-			if calls, _ := os.ReadFile(output(i)); logCall.Match(calls) {
+			if trace, _ := os.ReadFile(output(i)); logCall.Match(trace) {
 				hit++
 			}
 		}

@@ -153,3 +153,17 @@ func (r *round) crashAndMove(ctx context.Context) (func() error, error) {
 	}
 	return restart, forEach(r.victims, func(i int) error { return r.network.Hosts[i].Move() })
 }
+
+// withSilentNameServer returns a fault that also silences the first name server, for good.
+func withSilentNameServer(begin beginFunc) beginFunc {
+	return func(r *round, ctx context.Context) (func() error, error) {
+		r.firstNameServer.Silence()
+		end, err := begin(r, ctx)
+		return func() error {
+			if err := end(); err != nil {
+				return err
+			}
+			return pollUntil(ctx, "an ignored query", r.firstNameServer.HasIgnoredQuery)
+		}, err
+	}
+}

@@ -62,3 +62,14 @@ func TestPauseIncludesBothEndsOfTheInterval(t *testing.T) {
 	require.Equal(t, 4*time.Second, h.longestPause(second(11), second(15)))
 	require.Equal(t, 5500*time.Millisecond, h.longestPause(second(11), second(20)))
 }
+
+func TestLatenciesCoverTheOtherNodesAndCountFailuresAsTimeouts(t *testing.T) {
+	atVictim := put(2, change{}, nil)
+	atVictim.node = 1
+	h := history{requests: []request{put(0, change{}, nil), put(1, change{}, nil), atVictim,
+		put(2, change{}, context.Canceled), get(2, ""), put(3, change{}, nil)}}
+	var l latencies
+	l.add(&h, 1, second(1), second(3))
+	require.Equal(t, []time.Duration{time.Second / 2, requestTimeout}, l.writes)
+	require.Len(t, l.reads, 1)
+}

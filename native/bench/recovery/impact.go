@@ -14,6 +14,8 @@ type impact struct {
 	interval time.Duration // between writes, and between reads
 	// alone is set if the pause is so short that other work on the machine would distort it.
 	alone bool
+	// latency is set if the row also compares latencies. No other row runs meanwhile either.
+	latency bool
 
 	goal         string
 	goalMet      func(synod, etcd *tally) bool
@@ -52,10 +54,29 @@ var (
 		goalMet: func(synod, etcd *tally) bool {
 			return synod.medianPause() <= etcd.medianPause() && synod.failed <= etcd.failed &&
 				synod.silentWatches <= etcd.silentWatches && synod.lostLocks <= etcd.lostLocks
-		}}
-	emptyImpact = impact{rounds: 1, interval: modestInterval,
-		goal:    "no failed request at another node",
-		goalMet: func(synod, _ *tally) bool { return synod.failedElsewhere == 0 }}
+		},
+	}
+	emptyImpact = impact{
+		rounds:   1,
+		interval: modestInterval,
+		goal:     "no failed request at another node",
+		goalMet:  func(synod, _ *tally) bool { return synod.failedElsewhere == 0 },
+	}
+	hiddenSlownessImpact = impact{
+		rounds:   1,
+		interval: modestInterval,
+		latency:  true,
+		goal:     "after 15 s, the median write at the other nodes has at most doubled",
+		goalMet:  writesStayFast,
+	}
+	remainingSlownessImpact = impact{
+		rounds:       1,
+		interval:     modestInterval,
+		latency:      true,
+		goal:         "after 15 s, the median write at the other nodes is no slower than etcd's",
+		goalMet:      writesKeepUpWithEtcd,
+		goalCompares: true,
+	}
 )
 
 // A tally sums up the rounds of one fault for one program.
@@ -65,6 +86,7 @@ type tally struct {
 	watches, silentWatches, missedEvents, repeatedEvents int
 	longestEventDelay                                    time.Duration
 	locks, lostLocks                                     int
+	normal, adapted                                      latencies // before and late in the fault
 
 	// These count from the end of each round's fault.
 	firstWrites []time.Duration // until every victim has acknowledged a write
@@ -91,8 +113,14 @@ func (im *impact) metrics(t *tally) []metric {
 	}
 	all := []metric{ms("longest pause of writes", t.medianPause())}
 	if rounds := len(t.pauses); rounds > 1 {
-		all = []metric{ms(fmt.Sprintf("longest pause, median of %d rounds", rounds),
-			t.medianPause()), ms("longest pause, worst round", slices.Max(t.pauses))}
+		all = []metric{
+			ms(fmt.Sprintf("longest pause, median of %d rounds", rounds),
+				t.medianPause()),
+			ms("longest pause, worst round", slices.Max(t.pauses)),
+		}
+	}
+	if im.latency {
+		all = append(all, latencyMetrics(t)...)
 	}
 	all = append(all, count("requests", t.requests), count("failed requests", t.failed),
 		count("  that were not at the faulty node", t.failedElsewhere))

@@ -4,7 +4,7 @@
 //
 //	make bench-recovery
 //	make soak-faults                                  # the faults, once, and only for Synod
-//	go -C native/bench run ./recovery -only faults    # takes about 13 minutes
+//	go -C native/bench run ./recovery -only faults    # takes about 19 minutes
 //	go -C native/bench run ./recovery -rows 'kill,cut-all-*' -systems synod -synod /usr/bin/synod
 //	go -C native/bench run ./recovery -only log,snapshot
 //	go -C native/bench run ./recovery -only sustained # takes about two minutes
@@ -25,7 +25,7 @@
 // namespace, and a router between them drops packets with nftables. Clients always reach every
 // node. strace makes disks stall or fail, and a full disk is a small tmpfs. The rows device-*
 // fail a loop device under a real file system. They need real root, and a -dir that supports
-// chattr +i.
+// chattr +i. The row slow-links needs /dev/net/tun.
 //
 // The programs take turns, with a new cluster for each round. It begins with a compacted history,
 // and with an idle watch and a standby for a lock at each node. Unless their connection is lost,
@@ -58,6 +58,11 @@
 //	freeze        SIGSTOP for the leader. Synod should be no worse than etcd.
 //	empty         A follower restarts with an empty disk. It should vote again without a command,
 //	              and no request at another node should fail.
+//	slow-links    The leader's packets take 400 ms each way. The median write at the other nodes
+//	              should at most double.
+//	slow-disk     The leader's syncs take 800 ms, it loses 20% of its packets each way, or it is
+//	slow-loss     stopped for 225 of every 250 ms. That write should be no slower than etcd's,
+//	slow-cpu      allowing 20% for noise.
 //
 // The clients send no keepalive pings. A put and a linearizable get start every 25 ms in these
 // rows, or every 4 ms in kill, so no pause is shorter than that. In the other rows, they start
@@ -71,7 +76,10 @@
 // history, and treats a failed write as possibly executed. The run fails if a history is not
 // linearizable, or if a watch misses or repeats an event. A missed goal is only reported.
 //
-// The row kill runs alone. The four others above then run side by side, and after them the rest.
+// The rows slow-* compare the requests of the last 5 s before the fault with those that start 15
+// to 25 s after it began. A failed request counts as 5 s.
+//
+// These rows and kill run alone. The four others above then run side by side, and then the rest.
 // With -other, some nodes run another release of Synod, which leads in every second round.
 //
 // # Slow links

@@ -33,9 +33,13 @@ type symptom struct {
 	// `synod status` must name one of the causes. If there is none, no node can answer it.
 	causes []health.Name
 	alert  string // a regular expression
+	// note is set instead if the cluster must stay healthy, with another leader than the victim.
+	note health.Name
 }
 
-func shows(alert string, causes ...health.Name) symptom { return symptom{causes, alert} }
+func shows(alert string, causes ...health.Name) symptom {
+	return symptom{causes: causes, alert: alert}
+}
 
 var (
 	nodeDown   = shows("SynodNodeDown", health.NodeDown)
@@ -43,6 +47,7 @@ var (
 	noLeader   = shows("SynodNoLeader", health.NoLeader)
 	nodeCutOff = shows("SynodNoLeader|SynodNodeCannotServe", health.LinkBroken)
 	linkBroken = shows("SynodLinkBroken", health.LinkBroken)
+	linksSlow  = symptom{note: health.LinkSlow}
 	stalled    = shows("SynodDiskStalled", health.DiskStalled)
 	unwritable = shows("SynodDiskUnwritable", health.DiskUnwritable)
 	storeFull  = shows("SynodAlarm", health.AlarmNoSpace)
@@ -106,6 +111,10 @@ func (r *round) awaitNoTrouble(ctx context.Context, what string) error {
 
 // checkReports checks the status, the probes and the alerts while a fault lasts.
 func (r *round) checkReports(ctx context.Context) error {
+	if r.row.shows.note != "" {
+		sleep(ctx, adaptationTime-reportLimit)
+		return r.awaitReport(ctx, "noted", func() error { return r.checkNote(ctx) })
+	}
 	if r.row.shows.alert == "" || !r.checksReports {
 		return nil
 	}
@@ -128,6 +137,24 @@ func (r *round) checkReports(ctx context.Context) error {
 		})
 	}
 	return errors.Join(await("reported", r.checkCause), <-probes, await("alerted", r.checkAlert))
+}
+
+func (r *round) checkNote(ctx context.Context) error {
+	a, err := r.status(ctx)
+	victim := paxos.NodeID(r.victims[0] + 1)
+	named := slices.ContainsFunc(a.Notes, func(c health.Condition) bool {
+		return c.Name == r.row.shows.note && (c.From == victim || c.To == victim)
+	})
+	switch {
+	case err != nil:
+		return err
+	case !a.Healthy || !named:
+		return fmt.Errorf("expected only the note %v, but got %q and %q", r.row.shows.note,
+			a.Problems, a.Notes)
+	case a.Leader == victim && r.OtherPrograms[r.victims[0]] == "": // older releases keep leading
+		return fmt.Errorf("node %d still leads", victim)
+	}
+	return nil
 }
 
 func (r *round) checkCause(ctx context.Context) error {

@@ -61,6 +61,9 @@ func (r *round) run(ctx context.Context, number int) error {
 	if err := r.chooseVictims(ctx); err != nil {
 		return err
 	}
+	if r.row.load.latency {
+		sleep(ctx, baselineTime)
+	}
 
 	began := time.Now()
 	endFault, err := r.row.begin(r, ctx)
@@ -128,9 +131,13 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 			return nil, err
 		}
 		pause := h.longestPause(began, stopped)
-		t.locks, t.lostLocks = t.locks+len(w.locks), t.lostLocks+lost
-		t.watches, t.pauses = t.watches+len(h.watches), append(t.pauses, pause)
+		t.locks += len(w.locks)
+		t.lostLocks += lost
+		t.watches += len(h.watches)
+		t.pauses = append(t.pauses, pause)
 		h.countRequests(t, r.victims[0], began)
+		t.normal.add(h, r.victims[0], began.Add(-baselineTime), began)
+		t.adapted.add(h, r.victims[0], began.Add(adaptationTime), began.Add(r.row.length))
 		r.details += fmt.Sprintf("  writes paused for %v\n%s", pause.Round(time.Millisecond),
 			h.listErrors())
 	}

@@ -28,6 +28,7 @@ const (
 	withSmallQuota // and automatic compaction
 	withExt4       // on a loop device
 	withXFS        // likewise
+	withNameServers
 )
 
 // has reports whether s includes any of the options.
@@ -98,6 +99,12 @@ func (cl *cluster) createHosts(s setup) (err error) {
 	if cl.network, err = netns.New(cl.Dir, size); err != nil {
 		return err
 	}
+	if s.has(withNameServers) {
+		if cl.firstNameServer, err = cl.network.UseNameServers(); err != nil {
+			return err
+		}
+	}
+
 	for i, h := range cl.network.Hosts {
 		cl.Hosts = append(cl.Hosts,
 			servers.Host{Name: h.Name, ClientIP: h.ClientIP, Prefix: h.Prefix()})

@@ -9,7 +9,7 @@ import (
 type fault struct {
 	name string // for -rows and the report
 	// begin causes the fault, and returns once it has evidence that the fault has taken effect.
-	begin  func(*round, context.Context) (end func() error, err error)
+	begin  beginFunc
 	hits   victims
 	length time.Duration
 	// limit is the longest time after the fault that Synod may need to serve at every node. It
@@ -20,6 +20,8 @@ type fault struct {
 	// impact is set if the row also reports what clients noticed during the fault.
 	impact *impact
 }
+
+type beginFunc func(*round, context.Context) (end func() error, err error)
 
 // victims lists the voters that a fault hits, by their distance from the leader.
 type victims []int
@@ -225,29 +227,148 @@ var faults = []fault{
 	{name: "move-crashed", begin: (*round).crashAndMove, hits: theLeader, length: 2 * sec},
 	{name: "move-crashed-tls", begin: (*round).crashAndMove, hits: oneFollower, setup: withTLS},
 
+	// The first of two name servers falls silent for good, so each lookup takes 5 s.
+	{
+		name:   "silent-dns-kill-all",
+		begin:  withSilentNameServer((*round).kill),
+		hits:   allThree,
+		length: 2 * sec,
+		limit:  30 * sec,
+		setup:  withNameServers | withTLS,
+		shows:  allDown,
+	},
+	{
+		name:   "silent-dns-cut-all",
+		begin:  withSilentNameServer((*round).isolate),
+		hits:   allThree,
+		length: 15 * sec,
+		setup:  withNameServers,
+		shows:  nodeCutOff,
+	},
+
 	// Disks and space.
-	{name: "stall-leader", begin: (*round).stallDisks, hits: theLeader, length: 15 * sec,
-		shows: stalled},
-	{name: "stall-all", begin: (*round).stallDisks, hits: allThree, length: 8 * sec,
-		shows: stalled},
-	{name: "eio-follower", begin: (*round).failDisks, hits: oneFollower, length: 3 * sec,
-		limit: slowLimit, shows: unwritable},
-	{name: "eio-leader", begin: (*round).failDisks, hits: theLeader, length: 30 * sec,
-		limit: slowLimit, setup: withTLS | withPasswords, shows: unwritable},
-	{name: "eio-two", begin: (*round).failDisks, hits: twoFollowers, length: 3 * sec,
-		limit: slowLimit, shows: unwritable},
-	{name: "eio-all", begin: (*round).failDisks, hits: allThree, length: 3 * sec, limit: slowLimit,
-		shows: unwritable},
-	{name: "device-ext4", begin: (*round).failDevices, hits: theLeader, length: 2 * sec,
-		limit: slowLimit, setup: withExt4},
-	{name: "device-xfs", begin: (*round).failDevices, hits: theLeader, length: 2 * sec,
-		limit: slowLimit, setup: withXFS},
-	{name: "full-disk", begin: (*round).fillDisks, hits: oneFollower, length: 8 * sec,
-		limit: slowLimit, setup: withSmallDisks, shows: diskFull},
-	{name: "full-disk-all", begin: (*round).fillDisks, hits: allThree, length: 8 * sec,
-		limit: slowLimit, setup: withSmallDisks, shows: diskFull},
-	{name: "full-store", begin: (*round).fillStore, hits: allThree, length: 3 * sec,
-		limit: slowLimit, setup: withSmallQuota, shows: storeFull},
+	{
+		name:   "stall-leader",
+		begin:  (*round).stallDisks,
+		hits:   theLeader,
+		length: 15 * sec,
+		shows:  stalled,
+	},
+	{
+		name:   "stall-all",
+		begin:  (*round).stallDisks,
+		hits:   allThree,
+		length: 8 * sec,
+		shows:  stalled,
+	},
+	{
+		name:   "eio-follower",
+		begin:  (*round).failDisks,
+		hits:   oneFollower,
+		length: 3 * sec,
+		limit:  slowLimit,
+		shows:  unwritable,
+	},
+	{
+		name:   "eio-leader",
+		begin:  (*round).failDisks,
+		hits:   theLeader,
+		length: 30 * sec,
+		limit:  slowLimit,
+		setup:  withTLS | withPasswords,
+		shows:  unwritable,
+	},
+	{
+		name:   "eio-two",
+		begin:  (*round).failDisks,
+		hits:   twoFollowers,
+		length: 3 * sec,
+		limit:  slowLimit,
+		shows:  unwritable,
+	},
+	{
+		name:   "eio-all",
+		begin:  (*round).failDisks,
+		hits:   allThree,
+		length: 3 * sec,
+		limit:  slowLimit,
+		shows:  unwritable,
+	},
+	{
+		name:   "device-ext4",
+		begin:  (*round).failDevices,
+		hits:   theLeader,
+		length: 2 * sec,
+		limit:  slowLimit,
+		setup:  withExt4,
+	},
+	{
+		name:   "device-xfs",
+		begin:  (*round).failDevices,
+		hits:   theLeader,
+		length: 2 * sec,
+		limit:  slowLimit,
+		setup:  withXFS,
+	},
+	{
+		name:   "full-disk",
+		begin:  (*round).fillDisks,
+		hits:   oneFollower,
+		length: 8 * sec,
+		limit:  slowLimit,
+		setup:  withSmallDisks,
+		shows:  diskFull,
+	},
+	{
+		name:   "full-disk-all",
+		begin:  (*round).fillDisks,
+		hits:   allThree,
+		length: 8 * sec,
+		limit:  slowLimit,
+		setup:  withSmallDisks,
+		shows:  diskFull,
+	},
+	{
+		name:   "full-store",
+		begin:  (*round).fillStore,
+		hits:   allThree,
+		length: 3 * sec,
+		limit:  slowLimit,
+		setup:  withSmallQuota,
+		shows:  storeFull,
+	},
+
+	// A leader that is slow, but keeps working.
+	{
+		name:   "slow-links",
+		begin:  (*round).delayLinks,
+		hits:   theLeader,
+		length: slowFaultLength,
+		impact: &hiddenSlownessImpact,
+		shows:  linksSlow,
+	},
+	{
+		name:   "slow-disk",
+		begin:  (*round).delaySyncs,
+		hits:   theLeader,
+		length: slowFaultLength,
+		impact: &remainingSlownessImpact,
+	}, // strace slows all of the leader's system calls
+	{
+		name:   "slow-loss",
+		begin:  (*round).losePackets,
+		hits:   theLeader,
+		length: slowFaultLength,
+		limit:  slowLimit,
+		impact: &remainingSlownessImpact,
+	},
+	{
+		name:   "slow-cpu",
+		begin:  (*round).starve,
+		hits:   theLeader,
+		length: slowFaultLength,
+		impact: &remainingSlownessImpact,
+	},
 
 	// Clusters that etcd has no counterpart for. The previous release may be slow to reconnect.
 	{

@@ -199,9 +199,11 @@ func (lr *latencyRecorder) sendWrites(
 	if l.sameKeyRange {
 		want *= l.watchers
 	}
+
+	arrived := 0
 	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
 		lr.mu.Lock()
-		arrived := len(lr.latencies)
+		arrived = len(lr.latencies)
 		lr.mu.Unlock()
 		if arrived == want {
 			return nil
@@ -212,7 +214,8 @@ func (lr *latencyRecorder) sendWrites(
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	return fmt.Errorf("%d of %d events arrived", len(lr.latencies), want)
+
+	return fmt.Errorf("%d of %d events arrived", arrived, want)
 }
 
 func (lr *latencyRecorder) percentiles() *watchCost {

@@ -1,5 +1,5 @@
-// Package netns builds networks of hosts from Linux namespaces, and lets the kernel drop the
-// packets between them. It needs the programs ip, nft and nsenter.
+// Package netns builds networks of hosts from Linux namespaces, and drops or delays the packets
+// between them. It needs the programs ip, nft and nsenter.
 //
 // A program first starts itself again with [RunIsolated]. The copy has its own network, mounts and
 // process IDs, so it can neither reach nor change the machine's network. When it ends in any way,

@@ -19,7 +19,9 @@ var lastID atomic.Int32
 // A Network is a group of hosts that know each other's names.
 type Network struct {
 	Hosts []*Host
-	table string // its nftables table in the router
+
+	table       string // its nftables table in the router
+	nameServers []*NameServer
 }
 
 // A Host has its own network stack, mounts and hosts file.
@@ -73,6 +75,9 @@ func New(dir string, hosts int) (*Network, error) {
 // Close removes the network. A host disappears when its last process has exited.
 func (n *Network) Close() {
 	_ = n.SetRules() // A rule that remains matches no other network.
+	for _, s := range n.nameServers {
+		_ = s.conn.Close()
+	}
 	for _, h := range n.Hosts {
 		if h.holder != nil {
 			_ = h.holder.Process.Kill()

@@ -175,13 +175,20 @@ func (cl *Cluster) commandLine(i int) []string {
 // delaySyncs returns the prefix of a command whose durable writes take SyncDelay longer. With -D,
 // the server remains this process's child. With --seccomp-bpf, its other calls run at full speed.
 func (cl *Cluster) delaySyncs() []string {
-	calls := "fsync,fdatasync"
-	if cl.Name == "synod" { // its log has O_DSYNC, so a write includes the sync
-		calls += ",pwrite64"
-	}
-	return []string{"strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.DevNull,
+	calls := cl.SyncCalls()
+	return []string{
+		"strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.DevNull,
 		"-e", "signal=none", "-e", "trace=" + calls,
-		"-e", "inject=" + calls + ":delay_exit=" + strconv.Itoa(int(cl.SyncDelay.Microseconds()))}
+		"-e", "inject=" + calls + ":delay_exit=" + strconv.Itoa(int(cl.SyncDelay.Microseconds())),
+	}
+}
+
+// SyncCalls returns the system calls in which the program waits for its disk, as a list for strace.
+func (cl *Cluster) SyncCalls() string {
+	if cl.Name == "synod" { // its log has O_DSYNC, so a write includes the sync
+		return "fsync,fdatasync,pwrite64"
+	}
+	return "fsync,fdatasync"
 }
 
 func (cl *Cluster) serverArgs(i int, dir string) []string {

@@ -32,7 +32,8 @@ func (cl *Cluster) Usage() (cpu time.Duration, bytes int, err error) {
 		if err != nil {
 			return 0, 0, err
 		}
-		cpu, bytes = cpu+c, max(bytes, b)
+		cpu += c
+		bytes = max(bytes, b)
 	}
 	return cpu, bytes, nil
 }
