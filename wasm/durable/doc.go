@@ -1,4 +1,4 @@
-// Package durable is for users who run a Go state machine in a Cloudflare Worker. It keeps the
+// Package durable lets you run a Go state machine in a Cloudflare Worker. It keeps the
 // state in three Durable Objects, and accepts the same types as
 // [github.com/synodlab/synod/native/rsm], except for machines on disk.
 //

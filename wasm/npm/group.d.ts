@@ -82,7 +82,8 @@ export function group<Command = unknown, Query = unknown>(
 export interface GroupOptions {
   /**
    * A location hint for each replica, such as "wnam". A hint applies only when its object is
-   * created.
+   * created. Without hints, all three objects are created near the first caller, so one troubled
+   * region can stop the group. An unknown hint is logged.
    */
   locations?: readonly [string, string, string];
   /**

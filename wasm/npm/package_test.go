@@ -161,6 +161,9 @@ func openInChromium(t *testing.T, dir, html string) context.Context {
 	t.Cleanup(end)
 	tab, leave := chromedp.NewContext(browser)
 	t.Cleanup(leave)
+	if err := chromedp.Do(tab); err != nil {
+		testenv.Missing(t, "%s cannot start: %v", chromium, err)
+	}
 	require.NoError(t, chromedp.Do(tab, chromedp.EmulateViewport(1200, 800),
 		chromedp.Navigate(site.URL)))
 	return tab

@@ -257,3 +257,33 @@ func TestIdleClusterSendsNothingAndResumesWithoutItsOldLeader(t *testing.T) {
 		return mustCall[int](d, "/total/0") == total
 	})
 }
+
+func TestGroupKeepsServingWhileItsLeaderSlowsDown(t *testing.T) {
+	t.Parallel()
+	d := newCounters(t)
+	mustCall[int](d, "/add/first")
+	leader := -1
+	d.waitUntil("a leader", func() bool {
+		leader = mustCall[int](d, "/leader")
+		return leader >= 0
+	})
+	mustCall[any](d, fmt.Sprint("/slow/", leader))
+
+	// The delay reaches its 3 s after 20 s, and the calls continue for another 10 s.
+	const commands = 60
+	var clients sync.WaitGroup
+	for i := range commands {
+		for _, path := range []string{fmt.Sprint("/add/", i), "/read/total"} {
+			clients.Go(func() {
+				_, err := call[int](d, path, "")
+				assert.NoError(t, err, "%s after %d s", path, i/2)
+			})
+		}
+		time.Sleep(500 * time.Millisecond)
+	}
+	clients.Wait()
+
+	mustCall[any](d, "/slow/none")
+	require.Equal(t, 1+commands, mustCall[int](d, "/read/total"))
+	require.Zero(t, d.awaitIdle().Sockets)
+}

@@ -233,6 +233,7 @@ export interface Exploration {
   text: string;
   bounds: [name: string, allows: string][];
   claims: { line: number; text: string }[];
+  /** Like `generated` and `depth`, this describes the quick search. See `confirmation`. */
   states: number;
   generated: number;
   depth: number;
@@ -248,6 +249,13 @@ export interface Exploration {
   judging?: string;
   asked?: number;
   toAsk?: number;
+  /**
+   * The progress of the full search. It follows if the quick search finds nothing, but has left out
+   * runs that could matter.
+   */
+  confirmation?: { states: number; generated: number; depth: number };
+  /** True if the search is complete, had some property to check, and found no violation. */
+  safe: boolean;
   over: boolean;
   /** True if the search visited every state within the bounds of the `explore` line. */
   complete: boolean;

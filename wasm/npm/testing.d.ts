@@ -8,8 +8,8 @@ import type { Replicated } from "./synod.js";
  *
  * A run uses the real replicas and client. It covers a few minutes of virtual time, and then a
  * month if a timer is pending. Objects crash, lose unconfirmed writes or their whole storage, and
- * keep running after they are replaced. Links fail in one or both directions, and clocks differ by
- * up to 2 s. A run fails unless all of the following hold:
+ * keep running after they are replaced. Links fail in one or both directions, or slow down
+ * gradually. Clocks differ by up to 2 s. A run fails unless all of the following hold:
  *
  * - Each command gives the same result and state on every replica and after every restart.
  * - After a deploy onto a sleeping group, the new class gets the same state from the old snapshot

@@ -144,7 +144,7 @@ func replicaMarkDurable(id uint32, lsn float64) unsafe.Pointer {
 	})
 }
 
-// addRequestOutcome sets the result to number, which is a slot or a read round, if the
+// addRequestOutcome sets the result to number, such as a slot or a read round, if the
 // replica accepted the request. Otherwise the result is the reason for the refusal, as text.
 func addRequestOutcome[N ~uint64](number N, refusal paxos.Refusal) {
 	if refusal == paxos.Taken {
@@ -192,6 +192,17 @@ func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 			return err
 		}
 		addRequestOutcome(r.Reconfigure(paxos.Era(era), &members))
+		return nil
+	})
+}
+
+// replicaTransfer makes a leader step down, and tells the node to to campaign. The result is that
+// node, or the reason for the refusal.
+//
+//go:wasmexport replicaTransfer
+func replicaTransfer(id, to uint32) unsafe.Pointer {
+	return withReplica(id, func(r *replica) error {
+		addRequestOutcome(uint64(to), r.Transfer(paxos.NodeID(to)))
 		return nil
 	})
 }

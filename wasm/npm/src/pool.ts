@@ -59,6 +59,12 @@ export class SharedReplica extends Driver {
     this.handle.close();
   }
 
+  /** Makes this leader step down in favor of a peer, and reports whether the core has agreed. */
+  transfer(to: number): boolean {
+    const [outcome] = this.handle.call("replicaTransfer", to);
+    return outcome!.bytes.length === 0;
+  }
+
   override drain(): api.Output {
     this.drainedAt = performance.now();
     const out = super.drain();

@@ -26,8 +26,43 @@ const born = new WeakMap<WebSocket, number>();
 const open = new Set<WebSocket>();
 const memories: WeakRef<WebAssembly.Memory>[] = [];
 
+/** The delay on this node's links grows to 3 s within 20 s. */
+const slowed = { node: "", since: 0 };
+/** The server's end of each connection, and the two nodes that it connects. */
+const serverEnds = new WeakMap<WebSocket, WebSocket>();
+const nodesOf = new WeakMap<WebSocket, string[]>();
+
+function delayMs(nodes: string[] = []): number {
+  return nodes.includes(slowed.node)
+    ? 3000 * Math.min(1, (Date.now() - slowed.since) / 20_000)
+    : 0;
+}
+
+async function crossLink(nodes: string[]): Promise<void> {
+  const ms = delayMs(nodes);
+  if (ms) await new Promise((resume) => schedule(resume, ms));
+}
+
+/** The server's end of a connection delays the messages in both directions. */
+function afterDelay(end: WebSocket, deliver: () => void): void {
+  const ms = delayMs(nodesOf.get(end));
+  if (ms) schedule(() => open.has(end) && deliver(), ms);
+  else deliver();
+}
+
+const scope = globalThis as unknown as {
+  WebSocketPair: new () => { 0: WebSocket; 1: WebSocket };
+};
+scope.WebSocketPair = new Proxy(scope.WebSocketPair, {
+  construct(Pair) {
+    const pair = new Pair();
+    serverEnds.set(pair[0], pair[1]);
+    return pair;
+  },
+});
+
 const socket = WebSocket.prototype as WebSocket & { accept(): void };
-const { accept, send, close } = socket;
+const { accept, send, close, addEventListener } = socket;
 socket.accept = function () {
   born.set(this, generation);
   open.add(this);
@@ -40,7 +75,11 @@ socket.close = function (code) {
 socket.send = function (data) {
   used.messages++;
   if (born.get(this) !== generation) throw new Error("the connection is cut");
-  send.call(this, data);
+  afterDelay(this, () => send.call(this, data));
+};
+socket.addEventListener = function (this: WebSocket, type: string, listener: EventListener) {
+  const delayed: EventListener = (event) => afterDelay(this, () => listener(event));
+  addEventListener.call(this, type, type === "message" ? delayed : listener);
 };
 const { setTimeout: schedule } = globalThis;
 globalThis.setTimeout = ((run: () => void, ms: number) => {
@@ -100,7 +139,11 @@ export class Locks extends Replicated<{ name: string }, string> {
     used.requests++;
     const peers = [query.get("to")!, query.get("from")!];
     if (path === "/peer" && peers.some((node) => isolated.has(node))) throw new Error("isolated");
-    return super.fetch(request);
+    await crossLink(peers);
+    const response: Response & { webSocket?: WebSocket } = await super.fetch(request);
+    if (response.webSocket) nodesOf.set(serverEnds.get(response.webSocket)!, peers);
+    await crossLink(peers);
+    return response;
   }
 }
 
@@ -109,6 +152,8 @@ async function serve(request: Request, env: Env): Promise<unknown> {
   const objects = group(env.OBJECTS, "test");
   if (what === "add") return objects.propose({ name: argument, padding: await request.text() });
   if (what === "read") return objects.read(argument);
+  if (what === "leader") return (await objects.status()).leader ?? -1;
+  if (what === "slow") return Object.assign(slowed, { node: argument, since: Date.now() });
   if (what === "used") {
     const memory = Math.max(0, ...memories.map((m) => m.deref()?.buffer.byteLength ?? 0));
     return { ...used, memory, sockets: open.size };

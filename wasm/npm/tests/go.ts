@@ -9,6 +9,7 @@ import { simulate } from "@synodlab/synod/testing";
 import { firstDifference } from "../src/go/excerpt";
 import type { Binding, Reply } from "../src/go/worker";
 import { duration, NODES, QUIET_MS, type Rig, run, SOAK, scenario } from "./replicated/fixtures";
+import { callSteadily, leaderOf } from "./replicated/traffic";
 
 const load = (variant: string) =>
   goMachine(new WebAssembly.Module(readFileSync(`${variant}.wasm`)));
@@ -46,6 +47,16 @@ scenario("commands, results and snapshots are arbitrary bytes", Plain, async (ri
   await platform.sleep(QUIET_MS);
   await expectJournal(rig, `1/0/${largest};2/0/;3/0/sleep;`);
   await assert.rejects(rig.group.propose("text"), /must be a Uint8Array/);
+});
+
+scenario("a slow leader hands over", Plain, async (rig, platform) => {
+  await propose(rig, "a");
+  platform.network.slowDown(`g/${await leaderOf(rig)}`, 3000, 15_000);
+  const { failed, finalMs } = await callSteadily(platform, 20_000, async () => {
+    assert.equal(await propose(rig, "b"), "b");
+  });
+  assert.equal(failed, 0);
+  assert.ok(finalMs < 300, `a call took ${finalMs} ms`);
 });
 
 scenario("the slot survives a recovery and a move", Plain, async (rig) => {

@@ -11,5 +11,6 @@ import "./replicated/operations";
 import "./replicated/overlaps";
 import "./replicated/recovery";
 import "./replicated/replay";
+import "./replicated/slow";
 import "./replicated/upgrades";
 import "./replicated/values";

@@ -23,6 +23,7 @@ import { routeTo } from "./route";
 import type { Namespace } from "./runtime";
 
 const REGIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "oc", "afr", "me"];
+const MAX_LOGGED_HINTS = 100;
 
 const NODE = integer(0, NODES.length - 1);
 const KEY: Rule = [
@@ -41,6 +42,24 @@ const OPTIONS: Record<keyof api.GroupOptions, Rule> = {
   timeoutMs: integer(1, REMEMBER_MS / 2),
 };
 
+/** The unknown hints that this isolate has logged. */
+const loggedHints = new Set<string>();
+
+/** An unknown hint is no error, because Cloudflare may have added a region. */
+function logUnknownHints(hints: readonly string[]): void {
+  const [expected, isKnown] = LOCATION;
+  for (const hint of hints) {
+    // An empty string stands for no hint.
+    if (!hint || isKnown(hint)) continue;
+    if (loggedHints.has(hint) || loggedHints.size === MAX_LOGGED_HINTS) continue;
+    loggedHints.add(hint);
+    console.warn(
+      `synod: ${JSON.stringify(hint)} is not ${expected}, so the replicas may share a region; ` +
+        "correct `locations`, and call move for the groups that exist already",
+    );
+  }
+}
+
 export const group: typeof api.group = (namespace, name, options = {}) => {
   check("namespace", namespace, [
     "a Durable Object namespace binding",
@@ -52,6 +71,7 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
   ]);
   checkOptions(options, OPTIONS);
   const { locations, timeoutMs = 10_000 } = options;
+  logUnknownHints(locations ?? []);
   const caller = (hints: readonly string[] = []) => {
     const address = new Address(namespace as Namespace, name, locations ?? hints);
     return new Caller(address, routeTo(address.id), timeoutMs);
@@ -81,7 +101,9 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
     async import(text) {
       check("backup", text, STRING);
       const backup = readBackup(text);
-      await importBackup(caller(backup.locations?.some(Boolean) ? backup.locations : []), backup);
+      const hints = backup.locations?.some(Boolean) ? backup.locations : [];
+      logUnknownHints(locations ?? hints);
+      await importBackup(caller(hints), backup);
     },
     async destroy() {
       await destroy(caller().withNewRoute());

@@ -48,6 +48,15 @@ export interface Flags {
   check?: [slot: number, digest: string] | [] | undefined;
   /** The sender has found a difference between states. */
   disputed?: boolean;
+  /** The sender leads, and waits too long for majorities. See handover.ts. */
+  slow?: boolean;
+  /**
+   * A follower's answer to `slow`. `lagMs` is the delay of the other follower's latest message,
+   * plus the difference between their clocks.
+   */
+  timing?: { sentAt: number; lagMs: number | undefined; chosen: number };
+  /** The sender has just handed over, and its successor must not do so for this long. */
+  pauseMs?: number;
 }
 
 export interface Listener {
@@ -65,6 +74,8 @@ class Link {
    * The send time of the first message since the peer was last heard from, or 0 if there is none.
    */
   unansweredAt = 0;
+  /** Whether the peer knows the flag `timing`, which it says whenever a connection opens. */
+  reportsTiming = false;
 }
 
 export class Links {
@@ -78,10 +89,14 @@ export class Links {
     private listener: Listener,
   ) {}
 
-  accept(from: number, disk: string): Response {
-    const [socket, response] = upgrade({ Disk: this.disk });
-    this.add(from, disk, socket);
+  accept(from: number, disk: string, reportsTiming: boolean): Response {
+    const [socket, response] = upgrade({ Disk: this.disk, Timing: "true" });
+    this.add(from, disk, reportsTiming, socket);
     return response;
+  }
+
+  reportsTiming(peer: number): boolean {
+    return this.links[peer]!.reportsTiming;
   }
 
   /** Queues a frame to be sent by the next flush. */
@@ -129,13 +144,15 @@ export class Links {
     link.dialAt = Number.POSITIVE_INFINITY;
     const { busy } = this.listener.flags();
     const { node, disk, cluster } = this;
-    const fields = { from: String(node), disk, cluster, busy: String(busy) };
+    const fields = { from: String(node), disk, cluster, busy: String(busy), timing: "true" };
     const answer = this.address.ask(to, "peer", fields, { headers: { Upgrade: "websocket" } });
     const connected = answer.then(async (response) => {
       const socket = socketOf(response);
       if (!socket) return response.body?.cancel();
+      const { headers } = response;
       // Keep the connection only if this replica has not gone to sleep during the dial.
-      if (this.links[to] === link) return this.add(to, response.headers.get("Disk")!, socket);
+      if (this.links[to] === link)
+        return this.add(to, headers.get("Disk")!, headers.has("Timing"), socket);
       socket.accept();
       socket.close(1000);
     });
@@ -147,11 +164,12 @@ export class Links {
     if (link.sockets.length && link.waiting.length) this.write(link);
   }
 
-  private add(peer: number, disk: string, socket: Socket): void {
+  private add(peer: number, disk: string, reportsTiming: boolean, socket: Socket): void {
     const link = this.links[peer]!;
     socket.binaryType = "arraybuffer";
     socket.accept();
     link.sockets.push(socket);
+    link.reportsTiming = reportsTiming;
     link.unansweredAt = 0;
     const end = () => {
       this.hangUp(link, [socket]);

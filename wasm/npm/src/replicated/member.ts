@@ -9,6 +9,7 @@ import { reason } from "../error";
 import { limitPool } from "../pool";
 import type { Address } from "./address";
 import { Chores, OldVotes } from "./chores";
+import { HandOver, type Pause } from "./handover";
 import { Leader } from "./leader";
 import { type Flags, type Frame, Links, type Listener } from "./links";
 import { ELECTION_MS, Log } from "./log";
@@ -31,6 +32,7 @@ export interface Home {
   readonly node: number;
   readonly address: Address;
   readonly store: Store;
+  readonly pause: Pause;
   /** A member clears this when it stops, which frees its memory. */
   awake: Member | undefined;
   /** Acts on changes to the state. It may stop the member. */
@@ -47,6 +49,7 @@ export class Member implements Listener {
   status: api.Status;
   private stopped = false;
   private leader: Leader;
+  private handOver: HandOver;
   private chores: Chores;
   private oldVotes = new OldVotes();
   private senders: Sender[];
@@ -73,7 +76,8 @@ export class Member implements Listener {
     this.log = new Log(node, store, state, (out) => this.onOutput(out));
     this.requests = new Requests(state, this.peers, () => this.markBusy());
     this.recorder = new Recorder(node, store.get("trace") ?? []);
-    this.leader = new Leader(this.log.replica, store);
+    this.handOver = new HandOver(node, this.links, this.peers, home.pause);
+    this.leader = new Leader(this.log.replica, store, (ms) => this.handOver.noteAnswer(ms));
     this.chores = new Chores(state, this.peers);
     this.senders = NODES.map((peer) => new Sender(peer, this.links, store));
     this.receiver = new Receiver(this.links);
@@ -108,13 +112,16 @@ export class Member implements Listener {
 
   flags(): Flags {
     const { code, audit, comparable, jsonWarning, halted } = this.state;
+    const disputed = audit.problems.length > 0;
+    const mayLead = this.status.votes && !halted && !disputed;
     return {
       busy: Date.now() < this.busyUntil,
       reading: this.leader.reading,
       // A class that cannot restore the state must not count toward a rise.
       version: halted ? 0 : code.version,
       check: comparable && !jsonWarning ? audit.latest : undefined,
-      disputed: audit.problems.length > 0,
+      disputed,
+      ...this.handOver.flags(mayLead, this.status.chosen),
     };
   }
 
@@ -123,6 +130,7 @@ export class Member implements Listener {
       if (flags.busy) this.wake();
       if (flags.reading) this.home.store.fence();
       this.peers.noteFlags(from, flags);
+      this.handOver.noteFlags(flags);
       this.state.audit.noteFlags(from, disk, flags);
       this.skipFirstTimeout();
       for (const [frame, bytes] of frames) this.onFrame(from, frame, bytes);
@@ -199,6 +207,7 @@ export class Member implements Listener {
     const saving = Date.now() - this.savingAt < PAUSE_MS;
     if (idleMs >= (saving ? MAX_IDLE_MS : IDLE_MS)) return this.sleep();
     log.replica.tick(this.now());
+    this.handOverIfSlow();
     this.status = log.replica.status;
     const { role, leader } = this.status;
     this.recorder.role(role === "leader");
@@ -215,6 +224,18 @@ export class Member implements Listener {
     requests.endFinished();
     this.schedule(Math.max(1, Math.min(log.wakeAt - this.clock, RETRY_MS)));
     this.home.afterTurn();
+  }
+
+  private handOverIfSlow(): void {
+    const { handOver, log } = this;
+    if (this.status.role !== "leader") return handOver.reset();
+    const successor = handOver.successor(this.leader.waitedMs(this.clock));
+    if (successor === undefined || !log.replica.transfer(successor)) return;
+    handOver.finish();
+    console.warn(
+      `synod: replica ${this.home.node} of group ${this.home.address.name} has handed over ` +
+        `the leadership to replica ${successor}, because its calls were slow`,
+    );
   }
 
   private sleep(): void {
@@ -263,7 +284,8 @@ export class Member implements Listener {
   private onOutput(out: api.Output): void {
     this.recorder.output(out);
     for (const { to, bytes } of out.send) this.links.send(to, { kind: "core" }, bytes);
-    for (const [node, id] of this.leader.finishRounds(out.reads))
+    this.leader.finishSlots(this.log.delivered, this.clock);
+    for (const [node, id] of this.leader.finishRounds(out.reads, this.clock))
       this.send(node, { kind: "confirmed", id, slot: this.log.delivered });
     for (const peer of out.behind) this.catchUpPeer(peer);
     // Do not dial before the first turn. The request that woke this replica has not made it busy

@@ -1,4 +1,4 @@
-// What a replica has recently heard about its peers' code.
+// What a replica has recently heard from its peers.
 
 import type { Flags } from "./links";
 import { NODES } from "./places";
@@ -35,6 +35,12 @@ export class Peers {
   /** Returns the peers whose class has at least this version, which must be positive. */
   supporting(version: number): number[] {
     return NODES.filter((node) => (this.flags(node)?.version ?? 0) >= version);
+  }
+
+  /** Returns how long after its `timing.sentAt` the latest message of a peer has arrived. */
+  lagMs(node: number): number | undefined {
+    const timing = this.flags(node)?.timing;
+    return timing && this.heard.get(node)!.at - timing.sentAt;
   }
 
   flags(node: number): Flags | undefined {

@@ -14,6 +14,7 @@ import { Alarm, NEVER } from "./alarm";
 import { findGroup } from "./bootstrap";
 import type { Code } from "./code";
 import { GroupError, Retry } from "./errors";
+import { Pause } from "./handover";
 import { type Home, Member } from "./member";
 import { objectName, type Paths, Places, parsePaths } from "./places";
 import { findNamespace, type ObjectState } from "./runtime";
@@ -32,6 +33,7 @@ export class Site implements Home {
   readonly address: Address;
   readonly store: Store;
   readonly places: Places;
+  readonly pause = new Pause();
   /** The storage has been deleted, but the user's instance still holds the old state. */
   erased = false;
   /** The running replica, unless it is asleep. */

@@ -38,6 +38,14 @@ async function crashVoters(trial: Trial): Promise<void> {
   await callers.propose(5000);
 }
 
+/** Most faults end within seconds. This one lasts, so that a slow leader has time to hand over. */
+async function slowDown({ platform, random }: Trial, { name }: SimulatedObject): Promise<void> {
+  platform.network.heal();
+  platform.network.slowDown(name, random.pick([400, 1000, 3000]), random.pick([2000, 10_000]));
+  // The next fault may strike before, during or after the hand-over.
+  await platform.sleep(2000 + random.below(5000));
+}
+
 export const FAULTS: Faults = {
   evict: (_, object) => object.evict(),
   "silently evict": (_, object) => object.evict({ silently: true }),
@@ -56,6 +64,7 @@ export const FAULTS: Faults = {
   "separate its peers from": isolateFromPeers,
   "cut one outgoing link of": (trial, object) =>
     trial.platform.network.cut(object.name, trial.random.pick(trial.objects).name),
+  "gradually delay the links of": slowDown,
   "restrict one caller to": ({ platform, objects }, object) => {
     for (const other of objects)
       if (other !== object) platform.network.cut("caller 0", other.name);

@@ -26,6 +26,8 @@ export class Network {
   refuses = false;
   #cuts = new Set<string>();
   #isolated = new Set<string>();
+  /** For each host whose links are slowing down, a function that returns their extra delay. */
+  #slowed = new Map<string, () => number>();
 
   constructor(
     readonly scheduler: Scheduler,
@@ -45,14 +47,28 @@ export class Network {
     this.#isolated.add(host);
   }
 
+  /** Adds a delay to a host's links, which grows steadily to `topMs` within `withinMs`. */
+  slowDown(host: string, topMs: number, withinMs: number): void {
+    const { scheduler } = this;
+    const start = scheduler.now;
+    this.#slowed.set(host, () => topMs * Math.min(1, (scheduler.now - start) / withinMs));
+  }
+
   heal(): void {
     this.#cuts.clear();
     this.#isolated.clear();
+    this.#slowed.clear();
+  }
+
+  /** Returns the latency of a link, with the extra delay of its slower end. */
+  delayMs(from: string, to: string): number {
+    const extraMs = (host: string) => this.#slowed.get(host)?.() ?? 0;
+    return this.latencyMs(from, to) + (from === to ? 0 : Math.max(extraMs(from), extraMs(to)));
   }
 
   /** Calls `arrive` after the link's latency, or `lose` if the link is cut at that time. */
   carry(from: string, to: string, arrive: () => void, lose: () => void): void {
-    this.scheduler.after(this.latencyMs(from, to), () => {
+    this.scheduler.after(this.delayMs(from, to), () => {
       if (this.connects(from, to)) arrive();
       else lose();
     });
@@ -133,7 +149,7 @@ export class Socket {
     const queued = Math.max(0, this.#sentAt - scheduler.now) * bytesPerMs + size;
     stats.maxQueuedBytes = Math.max(stats.maxQueuedBytes, queued);
     this.#sentAt = scheduler.now + queued / bytesPerMs;
-    const at = this.#sentAt + this.network.latencyMs(this.host, this.#peer.host);
+    const at = this.#sentAt + this.network.delayMs(this.host, this.#peer.host);
     if (this.#inFlight.push({ event, at }) === 1) scheduler.at(at, () => this.#deliver());
   }
 

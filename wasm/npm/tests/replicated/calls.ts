@@ -157,6 +157,16 @@ scenario("a group stays in its jurisdiction", V1, async (_, p) => {
   assert.deepEqual(await restricted.read(), ["a"]);
 });
 
+scenario("an unknown location hint is logged once, and is no problem", V1, async (_, p) => {
+  for (const name of ["a", "b"]) {
+    const client = group(p.namespace, name, { locations: ["europe", "apac-ne", ""] });
+    await client.propose(add("a"));
+    assert.deepEqual((await client.status()).problems, []);
+  }
+  assert.equal(p.logs.length, 1);
+  assert.match(p.logs[0]!, /^synod: "europe" is not a location hint \(wnam,/);
+});
+
 for (const body of ["{}", '{"result":1}', "hello"])
   scenario(`a class whose own fetch answers ${body} is refused`, V1, async (rig) => {
     rig.deploy(

@@ -7,6 +7,7 @@ import * as released from "synod-0.3";
 import type { Code } from "../../src/testing/object";
 import { preload } from "../../src/testing/platform";
 import { add, type Command, listOn, NODES, QUIET_MS, run, scenario, V0, V1 } from "./fixtures";
+import { callSteadily, command, leaderOf } from "./traffic";
 
 await preload(released.Replica);
 const Old = listOn(released.Replicated);
@@ -86,6 +87,16 @@ for (const version of process.argv.slice(2)) {
       p.deploy(From);
       await earlier.group(p.namespace, "copy").import(backup);
       assert.deepEqual(await earlier.group(p.namespace, "copy").read(), ["a"]);
+    });
+
+    scenario(`a slow leader hands over to a peer with ${version}`, V1, async (rig, p) => {
+      rig.deploy(From, [1, 2]);
+      await rig.via(0).propose(add("a"));
+      assert.equal(await leaderOf(rig), 0);
+      p.network.slowDown("g/0", 3000, 20_000);
+      const { failed, finalMs } = await callSteadily(p, 25_000, command(rig.group));
+      assert.equal(failed, 0);
+      assert.ok(finalMs < 300, `a call took ${finalMs} ms`);
     });
 
     // Later packages have every request that a recovery needs.
