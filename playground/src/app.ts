@@ -11,7 +11,6 @@ import type { Lessons } from "./state/lessons";
 import type { Heading } from "./state/origin";
 import type { Player } from "./state/player";
 import type { Run } from "./state/run";
-import type { Screen } from "./state/screens";
 import type { Session } from "./state/session";
 import type { Entry, Offer, Picture, Store, Tab } from "./state/store";
 import type { Address } from "./state/url-state";
@@ -39,6 +38,8 @@ export interface Deferred {
   exercise(): TemplateResult;
   /** Returns the moves available to a node, if the run is a level of the game. */
   nodeMoves(name: string): Offer[] | undefined;
+  /** Opens the first level of the game that the player has not solved. */
+  openGame(): void;
   /** Whether the run is a level of the game. */
   isGame(): boolean;
   /** The buttons that switch between the diagram and the cluster view. */
@@ -78,8 +79,6 @@ export interface App {
   heading: Heading;
   /** Whether a lesson, the game or a shared scenario is shown without the Workbench's panels. */
   calm: boolean;
-  /** The screen that the navigation marks as the current one. */
-  screen: Screen;
   /** The view (such as the diagram or the cluster view) in which the run is shown. */
   picture: Picture;
   /** Returns the diagrams that are on screen. */

@@ -73,10 +73,6 @@ const app: App = {
       (lessons.here !== undefined || app.deferred?.isGame() === true) && !store.state.showsPanels
     );
   },
-  get screen() {
-    if (store.run.state.source === "cluster") return "cluster";
-    return lessons.here || store.state.writing ? "learn" : "workbench";
-  },
   get picture() {
     if (loaded?.app.cluster.showsOverview) return "cluster";
     // The diagram would reveal the nodes that a lesson conceals.
@@ -104,7 +100,8 @@ const app: App = {
   show,
   openEntry(entry) {
     if (overlaid()) app.openDrawer(false);
-    store.set({ editing: false });
+    // Only someone who is already in the Workbench gets the scenario there.
+    store.set({ editing: false, reading: app.calm });
     void openEntry(entry);
   },
   openText(text, view) {

@@ -71,6 +71,26 @@ func TestArticleWithAllItsStillsIsSmall(t *testing.T) {
 	require.Less(t, size, 60_000)
 }
 
+func TestEachPersonHasOneColorThroughoutTheArticle(t *testing.T) {
+	t.Parallel()
+	p := openArticle(t, desktop)
+	colours := eval[map[string][]string](p, `{
+		const colours = {};
+		const nodes = "g:is(.client, .upper, .leader):not(.owner-none) > .name";
+		for (const name of document.querySelectorAll(nodes)) {
+			const colour = getComputedStyle(name).getPropertyValue("--owner");
+			colours[name.textContent] = [...new Set(colours[name.textContent]).add(colour)];
+		}
+		colours }`)
+	require.Contains(t, colours, "Ben")
+	owners := map[string]string{}
+	for name, own := range colours {
+		require.Len(t, own, 1, name)
+		require.Empty(t, owners[own[0]], "%s shares a color", name)
+		owners[own[0]] = name
+	}
+}
+
 func TestArticleHasTheWholeCourseButFoldsVerdictsUntilItIsPrinted(t *testing.T) {
 	t.Parallel()
 	p := openArticle(t, desktop)

@@ -37,10 +37,15 @@ func startFirefox(t *testing.T) *firefox {
 	if _, err := exec.LookPath(program); err != nil {
 		program = "firefox"
 	}
+	program = testenv.Program(t, program)
+	if err := testenv.CheckStarts(program); err != nil {
+		testenv.Missing(t, "%v", err)
+	}
+
 	const origin = "http://127.0.0.1"
 	profile := offlineProfile(t)
 	ctx, stop := context.WithCancel(context.Background())
-	c := exec.CommandContext(ctx, testenv.Program(t, program), "--headless", "--profile", profile,
+	c := exec.CommandContext(ctx, program, "--headless", "--profile", profile,
 		"--remote-debugging-port=0", "--remote-allow-origins="+origin)
 	c.Env = append(os.Environ(), "HOME="+profile)
 	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, waitLimit

@@ -26,7 +26,7 @@ func TestContentsLeadToThePagesOfTheCourseAndToTheOptionalPaths(t *testing.T) {
 	p := open(t, v, "#learn")
 	p.awaitText(".trail", "The course")
 	require.LessOrEqual(t, eval[int](p, `[...document.querySelectorAll(
-		".lesson :is(button, a, summary)")].filter((e) => e.checkVisibility()).length`), 11)
+		".lesson :is(button, a, summary)")].filter((e) => e.checkVisibility()).length`), 12)
 
 	p.tap(v, contentsJS)
 	require.Empty(t, p.accessibilityViolations())

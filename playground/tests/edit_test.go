@@ -1,12 +1,14 @@
 package tests
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/scenario/library"
 )
 
 // lineCountJS is an expression for the number of scenario lines that the panel shows.
@@ -234,7 +236,8 @@ func TestEditorFormatsAScenarioCanonically(t *testing.T) {
 	p.wait(editorJS)
 	p.do(editorJS + `.focus(); getSelection().collapse(` + editorJS + `.firstChild, 0);
 		document.execCommand("insertText", false, "note \"before all headers\"\n")`)
-	p.wait(`document.querySelector(".textbar").textContent.includes("54 lines")`)
+	entry, _ := library.Find("K-15")
+	p.awaitText(".textbar", strconv.Itoa(strings.Count(entry.Text, "\n")+1)+" lines")
 	p.settle()
 	require.Contains(t, eval[string](p, firstLineJS), "note")
 	p.do(editorJS + `.blur()`)

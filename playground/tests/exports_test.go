@@ -103,6 +103,29 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 	p.settle()
 }
 
+func TestExportedPicturesHaveRoomForALongCaption(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	note := strings.Repeat("Two proposers compete for a majority. ", 25) + "That is all."
+	p := open(t, phone, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1 A2 A3\n"+
+		"P1 proposes red\nat 1ms open here\nnote \""+note+"\"\nuntil 1s\n")))
+	p.awaitText("body", "That is all.")
+	p.do(recordDownloadsJS)
+
+	_, picture := p.download("Save as SVG")
+	require.Contains(t, picture, "all.</text>")
+	require.NotContains(t, picture, "\u00e2\u0080\u00a6", "the bytes of an ellipsis")
+
+	p.do(`const draw = CanvasRenderingContext2D.prototype.fillText;
+		CanvasRenderingContext2D.prototype.fillText = function (text, x, y, most) {
+			if (text.endsWith("all.") && !this.canvas.isConnected)
+				window.roomBelow = this.canvas.height / this.getTransform().d - y;
+			draw.call(this, text, x, y, most);
+		}`)
+	p.download("Save as PNG")
+	require.Greater(t, eval[float64](p, `window.roomBelow`), 12.0)
+}
+
 func TestPastingOrDroppingAPreviewURLOpensItsScenario(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

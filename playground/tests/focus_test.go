@@ -84,19 +84,22 @@ func TestLibraryOverlayTakesTheFocus(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")
-	p.pressFocused("#top button", "")
-	p.awaitFocus("Close the library")
+	openLibrary := func() {
+		p.pressFocused(".screens > button", "Explore")
+		p.pressFocused(".library-button", "Library")
+		p.awaitFocus("Close the library")
+	}
+	openLibrary()
 	require.True(t, eval[bool](p, `document.querySelector("#stage").inert`))
 	p.pressFocused(".drawer-close", "")
-	p.awaitFocus("Library")
+	p.awaitFocus("Explore")
 	require.False(t, eval[bool](p, `document.querySelector("#stage").inert`))
-	p.pressFocused("#top button", "")
-	p.awaitFocus("Close the library")
+	openLibrary()
 	p.do(`document.querySelector("nav details").open = true`)
 	p.pressFocused(".entry", "A single server executes")
 	p.awaitText("h1", "A single server")
 	p.settle()
-	p.awaitFocus("Library")
+	p.awaitFocus("Explore")
 }
 
 func TestNodesInALessonAreKeyboardAccessible(t *testing.T) {

@@ -197,7 +197,7 @@ func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	p.awaitRole("1", "leader")
 	p.awaitChosen("1", "greeting=hello")
 
-	for _, screen := range []string{"workbench", "cluster", "learn", "cluster"} {
+	for _, screen := range []string{"new", "cluster", "learn", "cluster"} {
 		p.do(element(`#top a[href="#`+screen+`"]`) + ".click()")
 		p.wait(element(`#top a[href="#` + screen + `"][aria-current]`))
 	}

@@ -11,7 +11,7 @@ import (
 // openLibrary opens the library with its button in the header.
 func (p *tab) openLibrary() {
 	p.t.Helper()
-	p.clickOn(`document.querySelector("#top [aria-label=Library]")`)
+	p.clickOn(`document.querySelector(".library-button")`)
 	p.wait(fullyVisible("#library .find"))
 }
 

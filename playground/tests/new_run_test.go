@@ -1,8 +1,10 @@
 package tests
 
 import (
+	"fmt"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -10,6 +12,7 @@ import (
 
 var (
 	settingsFold = element(".run-settings > summary")
+	moreChanges  = element(".more-changes > summary")
 	askButton    = namedButton("Can this go wrong?")
 	addAcceptor  = namedButton("Acceptors: one more")
 )
@@ -36,6 +39,9 @@ func TestCounterexampleOfARuleIsFiveClicksFromALinkAndCanBeContinued(t *testing.
 	recipient := p.sendLink(desktop, namedButton("Copy link"))
 	require.Contains(t, recipient.text(".key-moments"), "keeps its own value")
 	require.Contains(t, recipient.text(".deviations"), "does not adopt")
+	require.Contains(t, recipient.text(".cause"), "P2 would have proposed tea")
+	require.NotContains(t, recipient.text(".key-moments"), "Two values")
+	require.Empty(t, recipient.accessibilityViolations())
 
 	for _, page := range []*tab{recipient, p} {
 		page.change(desktop, element(".key-moments button"), namedButton("Continue from here"),
@@ -47,6 +53,139 @@ func TestCounterexampleOfARuleIsFiveClicksFromALinkAndCanBeContinued(t *testing.
 	require.Contains(t, p.text(".key-moments"), "P1 proposes tea")
 	require.Equal(t, "production core", p.text(".code-label"))
 	require.Empty(t, p.text(".answer"), "the answer was about other settings")
+}
+
+func TestListedChangesCombineSoThatOneBallotChoosesTwoValues(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#new")
+	p.change(desktop, namedButton("P1 proposes tea"), firstDeliveryJS, firstDeliveryJS,
+		namedButton("Only to A1: accept(1, tea)"), headerEntry("Break a rule"), moreChanges,
+		ruleBox("forgets its ballot"), ruleBox("same ballot again"))
+	require.Contains(t, p.text(".key-moments"), "P1 proposes tea", "the run is kept")
+	require.NotRegexp(t, `=|n_h|mistake`, p.text(".rule-list"))
+	require.Empty(t, p.accessibilityViolations())
+
+	p.change(desktop, settingsFold, discJS("P1"), menuEntry("Crash"), discJS("P1"),
+		menuEntry("Restart"), discJS("P1"), menuEntry("Propose a value…"))
+	p.typeText("milk" + kb.Enter)
+	p.awaitChange()
+	p.change(desktop, namedButton("Only to A2: prepare(1)"), namedButton("Only to A3: prepare(1)"),
+		element(".delivery.next"), namedButton("Only to A2: accept(1, milk)"),
+		namedButton("Only to A3: accept(1, milk)"), namedButton("Only to A2: accept(1, tea)"))
+	require.Contains(t, p.text(".alarm"), "Two values were chosen")
+	require.Contains(t, p.text(".cause"), "not to use ballot 1 again")
+}
+
+func TestLinkShowsOptionsThatTheListDoesNotOffer(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const text = "protocol textbook numbers=karp accept=literal keep=highest\n" +
+		"proposers P1 P2\nacceptors A1 A2 A3\nschedule by-hand\nP1 proposes tea\n"
+	p := openShared(t, phone, linkOf(t, []byte(text)))
+	p.change(phone, settingsFold)
+	require.Regexp(t, `(?s)1 made.*numbers=karp.*Only a prepare raises`, p.visibleText())
+	p.change(phone, ruleBox("numbers=karp"))
+	require.NotContains(t, p.visibleText(), "karp")
+}
+
+// middleOf returns the point in the middle of an element.
+func (p *tab) middleOf(element string) []float64 {
+	p.t.Helper()
+	return eval[[]float64](p, `((b) => [b.x + b.width / 2, b.y + b.height / 2])(`+
+		element+`.getBoundingClientRect())`)
+}
+
+// touchQuickly clicks or taps the places that some buttons have now, without looking again.
+func (p *tab) touchQuickly(v viewport, names ...string) {
+	p.t.Helper()
+	p.do(scrolledTo(namedButton(names[0]), "center"))
+	var places [][]float64
+	for _, name := range names {
+		places = append(places, p.middleOf(namedButton(name)))
+	}
+	for _, place := range places {
+		p.touch(v, place)
+		p.awaitChange() // the next click comes just after the page has had its chance to move
+	}
+}
+
+func TestButtonsStayInPlaceWhileABroadcastIsDelivered(t *testing.T) {
+	t.Parallel()
+	for _, v := range []viewport{desktop, {width: 360, height: 664}} {
+		p := openShared(t, v, "#new")
+		p.change(v, settingsFold, addAcceptor, addAcceptor, settingsFold)
+		p.touchQuickly(v, "P2 proposes milk", "P1 proposes tea")
+		for _, form := range []string{"Only to %s: prepare(1)", "Only from %s: promise(1, nil, nil)",
+			"Only to %s: accept(1, tea)"} {
+			p.touchQuickly(v,
+				fmt.Sprintf(form, "A1"), fmt.Sprintf(form, "A2"), fmt.Sprintf(form, "A4"))
+		}
+		require.Contains(t, p.text(".key-moments"), "a quorum (A1, A2 and A4)")
+		require.NotContains(t, p.text(detailsOf("A3")), "promised")
+		require.Empty(t, p.accessibilityViolations())
+	}
+}
+
+func TestKeyboardKeepsItsPlaceAfterASingleDelivery(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#new")
+	p.do(namedButton("P1 proposes tea") + ".focus()")
+	// The repeated Enter meets a button that is used up, and must do nothing.
+	for _, keys := range []string{kb.Enter, kb.Tab + kb.Enter, kb.Enter, kb.Tab + kb.Enter} {
+		p.typeText(keys)
+		p.awaitChange()
+	}
+	require.Equal(t, "Only to A2: prepare(1)", eval[string](p, "document.activeElement.ariaLabel"))
+	require.Contains(t, p.text(".delivery.next"), "from A1 and A2 to P1")
+}
+
+// conflictRun has two chosen values, and leaves many messages in flight.
+const conflictRun = `protocol textbook adopt=none
+proposers P1 P2
+acceptors A1 A2 A3 A4 A5
+schedule by-hand
+P1 proposes tea
+deliver prepare P1 -> A3 A4 A5
+deliver promise A3 A4 A5 -> P1
+deliver accept P1 -> A3 A4 A5
+P2 proposes milk
+deliver prepare P2 -> A1 A2 A3
+deliver promise A1 A2 A3 -> P2
+deliver accept P2 -> A1 A2 A3
+`
+
+// verdictIsClearJS holds if no label overlaps the verdict, and no line runs behind it.
+const verdictIsClearJS = `{
+	const card = document.querySelector(".decision > rect").getBoundingClientRect();
+	const overlaps = (b) => Math.min(b.right, card.right) - Math.max(b.left, card.left) > 2 &&
+		Math.min(b.bottom, card.bottom) - Math.max(b.top, card.top) > 2;
+	![...document.querySelectorAll(".pill, path.tie")]
+		.some((e) => overlaps(e.getBoundingClientRect())) }`
+
+func TestSharedRunFadesItsMessagesUntilItIsContinuedAndKeepsItsVerdictClear(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const labels = `document.querySelectorAll("#nodes .pill").length`
+	for _, v := range []viewport{smallLaptop, {360, 664, true}} {
+		p := openShared(t, v, linkOf(t, []byte(conflictRun))+"&at=999")
+		require.Zero(t, eval[int](p, labels))
+		require.Equal(t, []string{"milk", "milk", "milk", "tea", "tea"}, eval[[]string](p,
+			`[...document.querySelectorAll("#nodes .accepted text")].map((e) => e.textContent)`))
+		require.Equal(t, "milk", p.text(".rival text"), "a value is on the side of its voters")
+		require.True(t, eval[bool](p, verdictIsClearJS))
+		require.Empty(t, p.accessibilityViolations())
+
+		p.change(v, namedButton("Continue from here"))
+		p.wait(firstDeliveryJS)
+		require.True(t, eval[bool](p, verdictIsClearJS))
+		if v == smallLaptop {
+			require.NotZero(t, eval[int](p, labels))
+		}
+		p.change(v, namedButton("Back to the original"))
+		require.Zero(t, eval[int](p, labels))
+	}
 }
 
 func TestLargestNewRunFitsAPhoneAndSurvivesTheWorkbench(t *testing.T) {
@@ -109,18 +248,12 @@ func TestEarlyRepliesCanBeTriedAndContinuedByHand(t *testing.T) {
 	t.Parallel()
 	p := openShared(t, desktop, "#new")
 	p.preferReducedMotion()
-	setAnswers := func(value string) {
-		p.do(`{ const list = document.querySelector(".rule-list [name=answers]");
-			list.value = "` + value + `"; list.dispatchEvent(new Event("change")) }`)
-	}
 	p.change(desktop, namedButton("P1 proposes tea"), firstDeliveryJS, discJS("A1"),
-		menuEntry("Crash"), discJS("A1"), menuEntry("Restart"), settingsFold)
-	setAnswers("early")
-	p.awaitText(".key-moments", "has forgotten its promise")
-	setAnswers("durable")
-	p.awaitText(".key-moments", "with its promise")
-	setAnswers("early")
-	p.awaitText(".key-moments", "has forgotten its promise")
+		menuEntry("Crash"), discJS("A1"), menuEntry("Restart"), settingsFold, moreChanges)
+	for _, memory := range []string{"has forgotten", "with", "has forgotten"} {
+		p.change(desktop, ruleBox("replies before"))
+		p.awaitText(".key-moments", memory+" its promise")
+	}
 
 	p.change(desktop, askButton, namedButton("Watch it go wrong"))
 	p.awaitText(".introduction .deviations", "before its state is on disk")
@@ -128,7 +261,7 @@ func TestEarlyRepliesCanBeTriedAndContinuedByHand(t *testing.T) {
 		namedButton("Sync P1's disk"), firstDeliveryJS, firstDeliveryJS, firstDeliveryJS,
 		namedButton("Sync A1's disk"))
 	require.Contains(t, p.text(".ending"), "Only tea is chosen")
-	require.NotContains(t, p.text(".next-moves"), "Sync A1")
+	require.Equal(t, "true", eval[string](p, namedButton("Sync A1's disk")+".ariaDisabled"))
 }
 
 func TestRejectedBallotIsInTheTableAndReplaysWithReducedMotion(t *testing.T) {
@@ -203,6 +336,7 @@ func TestUntouchedScenarioHasNoReassuringEndingAndLeadsToTheLibrary(t *testing.T
 	t.Parallel()
 	p := openShared(t, phone, "#M-04")
 	require.Empty(t, p.text(".ending"))
-	p.tap(phone, element(".library-button"))
+	p.tap(phone, headerEntry("Explore"))
+	p.tap(phone, headerEntry("Library"))
 	p.wait(fullyVisible(".drawer-close"))
 }

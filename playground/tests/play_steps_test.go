@@ -101,7 +101,7 @@ func TestFirstScreenOfPlayHasFewControlsAndWords(t *testing.T) {
 			"#play :is(a, button, input, select, summary)")]
 			.filter((e) => e.checkVisibility() && !e.matches(".menu-button"))
 			.map((e) => e.innerText)`)
-		require.LessOrEqual(t, len(controls), 16, "%q", controls)
+		require.LessOrEqual(t, len(controls), 18, "%q", controls)
 		// The labels in the picture count too, except for names and values such as S1 and x=1.
 		words := eval[[]string](p.tab,
 			`document.querySelector("#play").innerText.match(/\S*[a-z]{2}\S*/gi).filter(
@@ -188,7 +188,7 @@ func TestEveryStepOfPlayCanBeWonByFollowingItsHints(t *testing.T) {
 		p.tap(`document.querySelector("dialog [aria-label=Close]")`)
 		p.tap(playControl("Finish"))
 		p.wait(`document.querySelector(".path[href='#learn']")`)
-		p.leaveBy(`document.querySelector(".path[href='#workbench']")`)
+		p.leaveBy(`document.querySelector(".path[href='#break']")`)
 		p.wait(namedButton("Accept quorum: one fewer"))
 	}
 }

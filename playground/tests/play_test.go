@@ -312,14 +312,14 @@ func TestHeaderNavigatesBetweenPlayLearnAndWorkbench(t *testing.T) {
 	p.leaveBy(playControl("Learn"))
 	p.wait(`location.hash === "#paxos.order"`)
 	p.awaitText("#top [aria-current]", "Learn")
-	p.tap(`document.querySelector("#top [href='#workbench']")`)
-	p.awaitText("#top [aria-current]", "Workbench")
+	p.tap(`document.querySelector("#top [href='#new']")`)
+	p.awaitText("#top [aria-current]", "New")
 	p.leaveBy(`document.querySelector("#top [href='#play']")`)
 	p.awaitRole("S1", "leader")
 	p.openMore()
 	p.leaveBy(playControl("Open in the workbench"))
 	p.awaitText("h1", "Five servers, one log")
-	p.awaitText("#top [aria-current]", "Workbench")
+	p.wait(fullyVisible(".tabs"))
 }
 
 // leaveBy taps a control that reloads the page, and waits for the new page.

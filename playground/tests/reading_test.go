@@ -27,7 +27,7 @@ func openShared(t testing.TB, v viewport, fragment string) *tab {
 func TestSharedScenarioOpensAsAPageToReadAndLeadsToTheWorkbench(t *testing.T) {
 	t.Parallel()
 	p := openShared(t, desktop, "#B-14")
-	require.LessOrEqual(t, eval[int](p, controlsJS), 20)
+	require.LessOrEqual(t, eval[int](p, controlsJS), 21)
 	p.wait(`document.querySelector(".message.faint")`)
 	opening := p.position()
 	p.typeText(kb.ArrowRight)

@@ -21,12 +21,85 @@ func TestEveryScreenHasTheSameHeader(t *testing.T) {
 		for _, screen := range []string{"#learn", "#workbench"} {
 			p := open(t, v, screen)
 			require.Equal(t, eval[[]int](play.tab, places), eval[[]int](p, places), screen)
-			p.wait(fullyVisible("header [href='#workbench']"))
+			p.wait(fullyVisible("header [href='#new']"))
 		}
 		play.tap(shareButton)
 		play.wait(fullyVisible(".menu"))
 		require.Empty(t, play.accessibilityViolations())
 	}
+}
+
+// headerEntry returns an expression for a link or button of the header's navigation.
+func headerEntry(name string) string {
+	return `[...document.querySelectorAll(".screens :is(a, button)")]
+		.find((e) => e.textContent.trim() === "` + name + `")`
+}
+
+func TestBestPartsAreOneClickFromTheFirstScreen(t *testing.T) {
+	t.Parallel()
+	requireBestParts(t, smallLaptop, address)
+}
+
+func TestBestPartsAreTwoTapsAwayOnAPhoneAndBesideARealCluster(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	cluster := serveFakeCluster(t, new(atomic.Int32))
+	requireBestParts(t, viewport{360, 664, true}, address)
+	requireBestParts(t, viewport{width: 360, height: 664}, cluster)
+	requireBestParts(t, viewport{768, 1024, true}, cluster)
+}
+
+func requireBestParts(t *testing.T, v viewport, origin string) {
+	t.Helper()
+	for entry, result := range map[string]string{
+		"Article":      "h1 + .lead",
+		"Library":      "#library nav summary",
+		"Break a rule": ".rule-list .check",
+	} {
+		p := navigateWith(t, v, origin, "", "")
+		p.wait(element(".cluster-view"))
+		if v.width <= 700 {
+			p.tap(v, headerEntry("Explore"))
+			require.Empty(t, p.accessibilityViolations())
+		}
+
+		// Leaving Play always loads another page, whereas leaving the cluster's overview may not.
+		if origin == address || entry == "Article" {
+			playTab{p, v}.leaveBy(headerEntry(entry))
+		} else {
+			p.tap(v, headerEntry(entry))
+		}
+		p.wait(fullyVisible(result))
+	}
+}
+
+func TestLibraryOpensAScenarioAsAPageToRead(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#library")
+	require.Empty(t, p.accessibilityViolations())
+	p.openEntry("B-14")
+	require.True(t, eval[bool](p, readingJS))
+
+	p.tap(desktop, headerEntry("Learn"))
+	p.wait(element(".lesson"))
+	p.openLibrary()
+	p.openEntry("M-04")
+	require.True(t, eval[bool](p, readingJS))
+
+	p.openLibrary()
+	p.click("#library", "New")
+	p.clickOn(element("dialog.begin li button"))
+	p.wait(element(".panel.text"))
+}
+
+func TestGameIsPartOfLearn(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, phone, "#learn")
+	p.tap(phone, namedButton("Play the game “Break it”"))
+	p.awaitText(".game h1", "Two servers, no order")
+	require.Equal(t, "Learn", p.text(".screens [aria-current]"))
 }
 
 func TestLessonAndWorkbenchShowClusterCaptionAndActionsOnAPhone(t *testing.T) {

@@ -85,9 +85,24 @@ func preventAndSend(t *testing.T, v viewport, action, change string) {
 		require.Contains(t, p.visibleText(), "gets v0 chosen too")
 		p.change(v, namedButton("Redo"))
 	}
-	p.tap(v, `document.querySelector('.screens [href="#workbench"]')`)
+	p.do(`location.hash = "#workbench"`)
 	p.awaitText(".rungs", "Based on")
 	require.NotContains(t, p.text("#side"), "What goes wrong")
+}
+
+func TestVariationWithoutStepsLeadsBackToItsOriginal(t *testing.T) {
+	t.Parallel()
+	const header = `title Accepting a ballot without raising the promise
+cites B-14 T-12 T-07
+protocol textbook accept=literal accept-to=all
+proposers P0 P1 P2
+acceptors a1 a2 a3
+words marshall
+schedule by-hand
+`
+	p := openShared(t, desktop, linkOf(t, []byte(header)))
+	p.change(desktop, namedButton("Back to the original"))
+	p.awaitText(".alarm", "Two values were chosen")
 }
 
 func TestNewRunNeedsAtMostEightClicksForABallotAndItsLink(t *testing.T) {

@@ -171,7 +171,7 @@ func TestEachMainRuleIsNeededForSafety(t *testing.T) {
 	p.clickOn(`document.querySelector("#rule-menu summary")`)
 	require.Empty(t, p.accessibilityViolations())
 	p.choose("answers", "early")
-	p.awaitText(".answer", "Option: answers=early")
+	p.awaitText(".answer", "An acceptor replies before its state is on disk")
 	p.awaitText(".answer", unsafeAnswer)
 }
 

@@ -37,12 +37,7 @@ func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 func runTests(m *testing.M) int {
 	chromium, missing := testenv.Chromium()
 	if missing != nil {
-		if err := testenv.Skipped("playground/tests", missing.Error()); err != nil {
-			fmt.Println(err)
-			return 1
-		}
-		fmt.Println("skipped:", missing)
-		return 0
+		return skipAll(missing)
 	}
 	dir, err := os.MkdirTemp("", "synod-page")
 	if err != nil {
@@ -50,6 +45,13 @@ func runTests(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
+
+	stop, err := launchBrowser(chromium, filepath.Join(dir, "browser"))
+	defer stop()
+	if err != nil {
+		return skipAll(fmt.Errorf("%s cannot start: %w", chromium, err))
+	}
+
 	archive = os.Getenv("SYNOD_PAGE")
 	if archive == "" {
 		archive = filepath.Join(dir, "page.zip")
@@ -68,18 +70,22 @@ func runTests(m *testing.M) int {
 	server := httptest.NewServer(playground.New(site, playground.Options{}))
 	defer server.Close()
 	address = server.URL
-	stop, err := launchBrowser(chromium, filepath.Join(dir, "browser"))
-	if err != nil {
-		fmt.Println("starting the browser:", err)
-		return 1
-	}
-	defer stop()
 	status := m.Run()
 	fmt.Printf("%d clicks needed %d retries\n", clicks.all.Load(), clicks.retried.Load())
 	return status
 }
 
-// launchBrowser starts the browser.
+// skipAll records that this machine has no working browser, and returns the exit status.
+func skipAll(reason error) int {
+	if err := testenv.Skipped("playground/tests", reason.Error()); err != nil {
+		fmt.Println(err)
+		return 1
+	}
+	fmt.Println("skipped:", reason)
+	return 0
+}
+
+// launchBrowser starts the browser. The caller must call stop even after an error.
 func launchBrowser(chromium, data string) (stop func(), err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(data),

@@ -157,7 +157,7 @@ func TestFirstRenderDownloadsAbout2MBFromAPlainFileServer(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dir := makeSite(t)
-	for fragment, limit := range map[string]int64{"": 2 << 20, "#learn": 2_170_000} {
+	for fragment, limit := range map[string]int64{"": 2 << 20, "#learn": 2_200_000} {
 		server := serveStatic(t, dir, networkProfile{})
 		eval[float64](navigate(t, desktop, server.URL, fragment), firstPictureMsJS)
 		counted := func() bool { return server.bytesBeforeEditor.Load() > 0 }

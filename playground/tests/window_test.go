@@ -52,6 +52,24 @@ func TestPageLayoutFitsEveryWindowSize(t *testing.T) {
 	}
 }
 
+// The buttons beside the title load with a later script, so they may appear after the description.
+func TestButtonsBesideTheTitleDoNotRewrapTheDescription(t *testing.T) {
+	t.Parallel()
+	p := open(t, viewport{width: 1440, height: 900}, "")
+	p.wait(`document.querySelector("#story > .leave")`)
+	const firstLineWidthJS = `(() => {
+		const text = document.createRange();
+		text.selectNodeContents(document.querySelector("#story > .about"));
+		return text.getClientRects()[0].width;
+	})()`
+	with := eval[float64](p, firstLineWidthJS)
+
+	hidden := eval[int64](p, `[...document.querySelectorAll("#story > :is(.leave, .code-label)")]
+		.map((button) => button.style.display = "none").length`)
+	require.EqualValues(t, 2, hidden)
+	require.Equal(t, with, eval[float64](p, firstLineWidthJS))
+}
+
 // layoutShiftJS is an expression for the cumulative layout shift while the page loaded. Space must
 // be reserved for content that arrives late. A score of up to 0.1 is considered good.
 const layoutShiftJS = `(() => {

@@ -52,6 +52,7 @@ function body(course: Path, introduction: TemplateResult, sections: Section[]): 
     <header>
       <a class="mark" href="./"><img src="icon.svg" alt="" width="22" height="22">Synod</a>
       <a href="./#play">Play</a> <a href="./#learn">Learn</a> <a href="./#new">New run</a>
+      <a class="wide" href="./#break">Break a rule</a> <a class="wide" href="./#library">Library</a>
       <button id="theme" aria-label="Switch theme">Theme</button>
     </header>
     <main>

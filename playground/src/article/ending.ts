@@ -48,7 +48,7 @@ function paths(optional: Path[]): TemplateResult {
 
 function sources(): TemplateResult {
   return html`<p>Paxos is the work of Leslie Lamport. This course builds on five introductions to
-      it, whose examples you can run in <a href="./#workbench">Synod's library</a>:</p>
+      it, whose examples you can run in <a href="./#library">Synod's library</a>:</p>
     <ul>
       <li>Hein Meling, <cite>Paxos Explained</cite>, slides for OPODIS 2013.</li>
       <li>Brad Karp, <cite>Paxos: Agreement for Replicated State Machines</cite>, a lecture at UCL,

@@ -23,6 +23,7 @@ export async function opening(recorder: Recorder, key: SymbolKey): Promise<Templ
   // The first figure has as few symbols as possible.
   const nodes = end.cluster.nodes.map(({ stored: _, ...node }) => ({
     ...node,
+    accepted: undefined,
     status: node.role === "stopped" ? "crashed" : "",
     rows: node.rows!.map((row) => ({ ...row, fresh: false })),
   }));

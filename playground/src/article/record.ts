@@ -37,6 +37,7 @@ export interface Recording {
 export class Recorder {
   private core: Core;
   private run = new Run(() => undefined);
+  private nodes: Describe["nodes"] = [];
   /** Settles the promise for the end of the open run. */
   private finish: (problem?: string) => void = () => undefined;
 
@@ -94,11 +95,12 @@ export class Recorder {
     const { run } = this;
     switch (s.stream) {
       case "opened":
+        this.nodes = s.describe.nodes;
         return run.set({ trace: new Trace(s.initial), words: s.describe.words });
       case "chunk":
         return run.state.trace.append(s.records, s.changes, s.names, s.replaces, s.explanations);
       case "layout":
-        return run.set({ layout: new Layout(s.arrays, s.figures, s.shape) });
+        return run.set({ layout: new Layout(s.arrays, s.figures, s.shape, this.nodes) });
       case "ended":
         run.set({ describe: s.describe, verdict: s.verdict });
         return this.finish();

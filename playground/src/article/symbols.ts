@@ -30,6 +30,7 @@ const SYMBOLS: [appears: Test, meaning: string][] = [
   ],
   [message(/add\(50\)/), "`add(50)` is the deposit, and `mul(2)` the bonus."],
   [node((n) => n.rows?.some((row) => row.fresh)), "Yellow marks a recent change."],
+  [node((n) => n.accepted), "A tag on a circle is the value that the node has accepted."],
   [node((n) => n.log.length), "The tiles below a server are its commands, in order."],
   [node((n) => n.role === "leader"), "A crown with a halo marks a leader."],
   [(s) => s.cluster.messages.some((m) => m.lost), "A red cross is a lost message."],

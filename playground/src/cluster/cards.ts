@@ -3,11 +3,13 @@
 import { type SVGTemplateResult, svg } from "lit-html";
 import type { Cluster, Quorum } from "../engine/frame";
 import { colourOf } from "./colour";
-import { type Box, covered, freePlace, type Geometry, shorten } from "./geometry";
+import { type Box, covered, freePlace, type Geometry, type Point, shorten } from "./geometry";
 
 export interface Card {
   box: Box;
   view: SVGTemplateResult;
+  /** The lines that lead from the card to nodes. They are drawn below the messages. */
+  ties?: SVGTemplateResult[];
 }
 
 /** Returns the cards of a cluster, placed so that they avoid the `taken` boxes and each other. */
@@ -77,9 +79,14 @@ function list(kind: string, lines: string[], g: Geometry, taken: Box[]): Card {
 }
 
 /** The values that contradict each other, each tied to the nodes that voted for it. */
-function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]): Card {
+function conflict(cluster: Cluster, chosen: Quorum[], g: Geometry, taken: Box[]): Card {
   const [line, rows] = [g.text.height, g.compact ? 2 : 3];
-  const colours = quorumColours(quorums);
+  const placesOf = ({ voters }: Quorum) => voters.flatMap((n) => g.places[n] ?? []);
+  const middleOf = (quorum: Quorum) =>
+    placesOf(quorum).reduce((sum, { x }, _, all) => sum + x / all.length, 0);
+  // Each value stands on the side of its voters, so that few lines cross.
+  const quorums = chosen.toSorted((a, b) => middleOf(a) - middleOf(b));
+  const colours = quorums.map((quorum) => quorumColours(chosen)[chosen.indexOf(quorum)]);
   const columns = quorums.map(({ value, ballot, voters }) =>
     // A narrow card leaves out the voters, which the rings around the nodes show anyway.
     [value, ballot ? `ballot ${ballot}` : "", namesOf(cluster, voters)]
@@ -96,13 +103,16 @@ function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]
   const { slot } = quorums[0]!;
   const count = quorums.length > 2 ? "Several" : "Two";
   const title = slot ? `${count} values in slot ${slot}` : `${count} values are chosen`;
-  const ties = quorums.map(({ voters }, i) => {
-    const start = `M${box.x - width / 2 + centre(i)} ${box.y + i * line}`;
-    const ends = voters.flatMap((n) => g.places[n] ?? []);
-    return svg`<path class="tie inert ${colours[i]}"
-      d=${ends.map(({ x, y }) => `${start}L${x} ${y}`).join("")} />`;
+  // Without room, lines would run along other nodes. The rings around the voters then suffice.
+  const hasRoom = quorums
+    .flatMap(placesOf)
+    .every(({ y }) => Math.abs(y - box.y) - height / 2 >= 1.8 * g.radius);
+  const ties = (hasRoom ? quorums : []).map((quorum, i) => {
+    const x = box.x - width / 2 + centre(i);
+    const paths = placesOf(quorum).map((place) => tie(box, x, place, g.radius));
+    return svg`<path class="tie inert ${colours[i]}" d=${paths.join("")} />`;
   });
-  const view = svg`${ties}<g class="decision broken inert" transform=${corner(box)}>
+  const view = svg`<g class="decision broken inert" transform=${corner(box)}>
     <rect width=${width} height=${height} rx="10" />
     <text x=${width / 2} y=${0.8 * line} .textContent=${title}></text>
     ${columns.map(
@@ -115,5 +125,18 @@ function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]
       </g>`,
     )}
   </g>`;
-  return { box, view };
+  return { box, view, ties };
+}
+
+/**
+ * Returns a curve from the card's edge at `x` to a node. It stays outside the card, because a line
+ * that passes behind it would seem to end at another value.
+ */
+function tie(card: Box, x: number, node: Point, radius: number): string {
+  const direction = Math.sign(node.y - card.y);
+  const start = Math.round(card.y + (direction * card.height) / 2);
+  const end = Math.round(node.y - direction * radius);
+  const middle = (start + end) / 2;
+  const [from, to] = [x, node.x].map(Math.round);
+  return `M${from} ${start}C${from} ${middle} ${to} ${middle} ${to} ${end}`;
 }

@@ -26,7 +26,7 @@ const duration = (ms: number) => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixe
 
 /** A bar that empties as the lease runs out. */
 function lease({ nodes }: Cluster, node: FrameNode, g: Geometry): Gauge {
-  const { holder, left, length } = node.lease!;
+  const { holder, colour = holder, left, length } = node.lease!;
   const owner = nodes[holder ?? -1];
   // After a start, a server honors any lease that it may have granted before.
   const grant = owner ? `${g.compact ? "for" : "granted to"} ${shorten(owner.name, 6)}` : "waits";
@@ -34,7 +34,7 @@ function lease({ nodes }: Cluster, node: FrameNode, g: Geometry): Gauge {
   const text = left ? `${title}: ${duration(left)}` : owner ? "lease expired" : "no lease";
   const own = owner === node ? "own" : "";
   const draw = ({ width, height }: Size) =>
-    svg`<g class="gauge lease ${own} ${colourOf(left ? holder : undefined)}">
+    svg`<g class="gauge lease ${own} ${colourOf(left ? colour : undefined)}">
       <rect width=${width} height=${height} rx="4" />
       <rect class="left" width=${Math.round(width * Math.min(left / length, 1))} height=${height}
         rx="4" />

@@ -248,15 +248,16 @@ const STOPS = Array.from({ length: 19 }, (_, i) => 0.05 + i * 0.05);
 /**
  * Places the messages of a paused run so that each can be read and clicked. Each message moves
  * along its link to the point where it overlaps least with the obstacles and with the messages
- * already placed.
+ * already placed. A message never covers a `reserved` box, and is left out if it would have to.
  */
 export function spread(
   g: Geometry,
   messages: FrameMessage[],
   obstacles: Box[],
+  reserved: Box[],
   reducedMotion = false,
 ): Map<FrameMessage, Point> {
-  const taken = [...obstacles];
+  const taken = [...obstacles, ...reserved];
   const points = new Map<FrameMessage, Box>();
   for (const message of messages) {
     const size = pillSize(g, message.label);
@@ -275,7 +276,11 @@ export function spread(
         const box = { x: inside, y: shifted, width: size.width, height: size.height };
         return {
           box,
-          cost: covered(box, taken) + 30 * Math.abs(lane) + Math.abs(fraction - wanted),
+          cost:
+            covered(box, taken) +
+            9 * covered(box, reserved) +
+            30 * Math.abs(lane) +
+            Math.abs(fraction - wanted),
         };
       });
     });
@@ -284,17 +289,26 @@ export function spread(
     points.set(message, best);
   }
   // In a crowd there is no free place to look for.
-  if (messages.length > 12) return points;
+  if (messages.length <= 12) moveApart(g, [...points.values()], taken);
+  return new Map(
+    [...points].filter(([, box]) => covered(box, reserved) <= TOUCHING * box.height),
+  );
+}
+
+/** Boxes that overlap by this many pixels only touch, because `overlap` adds a margin. */
+const TOUCHING = 2;
+
+/** Moves the messages that still cover something off their links. */
+function moveApart(g: Geometry, boxes: Box[], taken: Box[]): void {
   // If its link is full, a message leaves it, and its trail shows where it belongs. Short moves
   // come first, because they often make room for a neighbor.
   for (const reluctance of [6, 2, 0.3]) {
-    for (const box of [...points.values()].reverse()) {
+    for (const box of boxes.toReversed()) {
       const others = taken.filter((other) => other !== box);
       if (covered(box, others) > 4 * box.height)
         Object.assign(box, freePlace(g, box, others, reluctance));
     }
   }
-  return points;
 }
 
 /**

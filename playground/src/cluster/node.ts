@@ -2,7 +2,8 @@
 
 import { nothing, type SVGTemplateResult, svg } from "lit-html";
 import { type FrameNode, WHOLE } from "../engine/frame";
-import { clientSize, type Geometry, shorten } from "./geometry";
+import { colourOf } from "./colour";
+import { clientSize, type Geometry, type Point, shorten } from "./geometry";
 
 const CROWN = "M-10 6 L-12 -6 L-5.5 -1 L0 -9 L5.5 -1 L12 -6 L10 6 Z";
 const PAUSE = "M-3.5 -6 V5 M3.5 -6 V5";
@@ -27,6 +28,24 @@ export function serverDisc(
     <text class="name" y=${r * 0.04} font-size=${r * Math.min(0.54, 2.7 / name.length)}
       .textContent=${name}></text>
     ${node.votes ? votes(node.votes, r) : nothing}`;
+}
+
+/** Draws the value that an acceptor has accepted, as a tag on the lower edge of its disc. */
+export function acceptedTag(
+  { accepted }: FrameNode,
+  place: Point,
+  g: Geometry,
+): SVGTemplateResult | typeof nothing {
+  if (!accepted) return nothing;
+  const [letter, height] = g.compact ? [7.4, 16] : [8.8, 22];
+  // The tag may be a little wider than its disc, but must not reach the next one.
+  const text = shorten(accepted.value, Math.floor((2.5 * g.radius) / letter));
+  const width = Math.round(text.length * letter + height * 0.6);
+  const [x, y] = [place.x, place.y + g.radius - height / 4].map(Math.round);
+  return svg`<g class="accepted ${colourOf(accepted.owner)}" transform="translate(${x} ${y})">
+    <rect x=${-width / 2} y=${-height / 2} width=${width} height=${height} rx="5" />
+    <text .textContent=${text}></text>
+  </g>`;
 }
 
 /** Draws the election timer: a ring that empties while a follower hears nothing from a leader. */

@@ -17,7 +17,7 @@ import {
   pillSize,
   spread,
 } from "./geometry";
-import { clientBox, serverDisc } from "./node";
+import { acceptedTag, clientBox, serverDisc } from "./node";
 
 export interface ClusterOptions {
   /** Whether the view steps from state to state, for people who prefer reduced motion. */
@@ -61,10 +61,9 @@ export function clusterView(
   const messages = cluster.messages
     .filter((m) => g.places[m.from] && g.places[m.to])
     .map((m) => (m.held ? { ...m, label: `${m.label} · delayed` } : m));
-  const faint = messages.filter((m) => m.faint && m.id !== options.selected);
   // The highlighted message comes last, so that no other covers it.
-  const labelled = messages
-    .filter((m) => !m.heartbeat && !faint.includes(m))
+  const wanted = messages
+    .filter((m) => !m.heartbeat && (!m.faint || m.id === options.selected))
     .sort((a, b) => Number(a.id === options.selected) - Number(b.id === options.selected));
   const blocks = shown.map((n) => details(cluster, n, g));
   const disc = { width: 2 * g.radius, height: 2 * g.radius };
@@ -74,17 +73,21 @@ export function clusterView(
   });
   taken.push(...blocks.map(({ box }) => box));
   const cards = cardsOf(cluster, g, taken);
-  taken.push(...cards.map(({ box }) => box));
+  const reserved = cards.map(({ box }) => box);
   const rests = options.resting
-    ? spread(g, labelled.filter((m) => !m.lost).reverse(), taken, options.reducedMotion)
+    ? spread(g, wanted.filter((m) => !m.lost).reverse(), taken, reserved, options.reducedMotion)
     : undefined;
+  // A message that has found no place beside the cards becomes a dot, rather than cover one.
+  const labelled = wanted.filter((m) => !rests || m.lost || rests.has(m));
+  const faint = messages.filter((m) => (m.faint || !m.heartbeat) && !labelled.includes(m));
   const point = (m: FrameMessage) => rests?.get(m) ?? messagePoint(g, m, options.reducedMotion);
   const moves = !options.reducedMotion || options.resting;
   // On a phone, the messages of Play have to cross the logs, so they pass behind them.
   const behind = g.compact && !g.detailed;
   const beside = svg`<g class="inert" aria-hidden="true">${blocks.map(({ view }) => view)}</g>`;
-  // Nodes are drawn last, so that a passing message cannot intercept a click on a node. A mouse
-  // click does not focus a shape, because the space bar would then repeat the click.
+  // Cards and nodes are drawn last, so that a passing message can neither cover a verdict nor
+  // intercept a click on a node. A mouse click does not focus a shape, because the space bar would
+  // then repeat the click.
   return html`<svg
     class="cluster-view ${g.compact ? "compact" : ""} ${options.resting ? "resting" : ""}"
     viewBox="0 0 ${g.width} ${g.height}"
@@ -104,7 +107,7 @@ export function clusterView(
       }
     </g>
     <g aria-hidden="true">${faint.map((m) => dot(g, m, options))}</g>
-    ${cards.map(({ view }) => view)}
+    ${cards.map(({ ties }) => ties)}
     ${behind ? nothing : beside}
     <g aria-hidden="true">
       ${repeat(
@@ -114,7 +117,9 @@ export function clusterView(
       )}
     </g>
     ${behind ? beside : nothing}
+    ${cards.map(({ view }) => view)}
     ${repeat(shown, String, (n) => nodeView(cluster, n, g, options))}
+    <g class="inert" aria-hidden="true">${shown.map((n) => acceptedTag(nodes[n]!, g.places[n]!, g))}</g>
   </svg>`;
 }
 

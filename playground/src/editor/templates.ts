@@ -139,7 +139,7 @@ function begin(app: EditorApp, template: Template): void {
   if (overlaid()) app.openDrawer(false);
   app.openText(template.text);
   app.editor.select(template);
-  app.store.set({ tab: "text", editing: true });
+  app.store.set({ tab: "text", editing: true, reading: false });
 }
 
 /** The dialog that lists the templates. The browser traps the focus in it and restores it later. */

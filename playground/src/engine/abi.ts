@@ -123,6 +123,13 @@ export interface Exploration {
   judging?: string;
   asked?: number;
   toAsk?: number;
+  /**
+   * The progress of the full search, which follows if the quick search finds nothing but has left
+   * out runs that could matter. The counts above belong to the quick search.
+   */
+  confirmation?: { states: number; generated: number; depth: number };
+  /** Whether the search is complete, had something to check, and found no violation. */
+  safe: boolean;
   over: boolean;
   complete: boolean;
   /** Whether the user stopped the search. */

@@ -112,6 +112,8 @@ export interface FrameNode {
   upper?: boolean;
   /** The lines that show the node's state. `fresh` marks a line that has just changed. */
   rows?: { text: string; fresh: boolean }[];
+  /** The value that an acceptor has accepted, and the node that proposed it. */
+  accepted?: { value: string; owner?: number | undefined } | undefined;
   /** Whether the node is a spare server that has not been started. */
   hidden?: boolean;
   member?: boolean;
@@ -138,7 +140,7 @@ export interface FrameNode {
   /** The highest ballot that the node has promised. */
   promised?: string;
   /** The lease that the node holds or has granted. The times are on the node's own clock. */
-  lease?: { holder?: number; left: number; length: number };
+  lease?: { holder?: number; colour?: number | undefined; left: number; length: number };
   /** The node's clock and its speed, in a run that has leases or a wrong clock. */
   clock?: { now: number; rate: number };
   /** Set if a write is not durable yet, or if the disk has been replaced with an empty one. */

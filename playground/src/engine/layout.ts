@@ -2,6 +2,7 @@
 // rows are node indexes.
 
 import type { LayoutArrays, LayoutOptions } from "./abi";
+import { castColours } from "./cast-colours";
 import {
   Arrows,
   type Dash,
@@ -134,8 +135,16 @@ export class Layout {
   private labels: string[];
   /** The hue of each label, if colors stand for values. */
   private valueHues: (number | undefined)[] | undefined;
+  /** The color of each node, unless it follows from the node's index. */
+  private colours: number[] | undefined;
 
-  constructor(arrays: LayoutArrays, figures: number[], shape: LayoutOptions) {
+  constructor(
+    arrays: LayoutArrays,
+    figures: number[],
+    shape: LayoutOptions,
+    nodes: { name: string }[] = [],
+  ) {
+    this.colours = castColours(nodes);
     this.x = new Int32Array(arrays.x);
     this.head = new Int32Array(arrays.head);
     this.count = this.head.length;
@@ -165,8 +174,14 @@ export class Layout {
     return this.valueHues !== undefined;
   }
 
+  /** Returns the color of a node, counting from 0. See cast-colours.ts. */
+  colourOf(node: number): number {
+    return this.colours?.[node] ?? node;
+  }
+
   private hueOf(items: Arrows | Marks, i: number): number {
-    return this.valueHues ? (this.valueHues[items.label(i)] ?? 0) : items.hue(i);
+    if (this.valueHues) return this.valueHues[items.label(i)] ?? 0;
+    return this.colours && items.hue(i) ? this.colourOf(items.owner(i)) + 1 : items.hue(i);
   }
 
   /** Returns the playhead's x after `position` events. */

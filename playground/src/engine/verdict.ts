@@ -1,6 +1,6 @@
 // Reads the verdict of a run for the page.
 
-import type { Verdict } from "./abi";
+import type { Exploration, Verdict } from "./abi";
 import type { Instance } from "./instance";
 
 /** Returns the verdict of the open run, with its violations explained in plain English. */
@@ -18,4 +18,9 @@ export function readVerdict(core: Instance): Verdict {
       (_, violation: string) => `violated: ${reword(violation)}`,
     );
   return verdict;
+}
+
+/** Returns the size of the full search if one has begun, and otherwise that of the quick search. */
+export function statesOf(x: Exploration): number {
+  return (x.confirmation ?? x).states;
 }

@@ -3,7 +3,7 @@
 import type { Size } from "../cluster/geometry";
 import { crc32 } from "../engine/link";
 import { nameOf, save } from "../ui/download";
-import { CAPTION, type Caption, drawStill, imageOf, imageStyles, newCanvas } from "./still";
+import { type Caption, captionHeight, drawStill, imageOf, imageStyles, newCanvas } from "./still";
 
 /** Twice the size on screen is sharp enough for a slide. */
 const SCALE = 2;
@@ -45,8 +45,9 @@ export async function savePNG(
   title: string,
   link: string,
 ): Promise<void> {
-  const c = newCanvas({ width: picture.width, height: picture.height + CAPTION }, SCALE);
-  drawStill(c, picture.image, picture, caption);
+  const space = captionHeight(caption, picture.width);
+  const c = newCanvas({ width: picture.width, height: picture.height + space }, SCALE);
+  drawStill(c, picture.image, picture, caption, space);
   const png = await new Promise<Blob | null>((done) => c.canvas.toBlob(done));
   if (!png) throw new Error("the image is too large for this browser");
   const bytes = withText(new Uint8Array(await png.arrayBuffer()), "Source", link);

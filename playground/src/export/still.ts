@@ -2,6 +2,7 @@
 
 import type { Size } from "../cluster/geometry";
 import { inks } from "../diagram/theme";
+import { wrap } from "./wrap";
 
 /** The text below a picture: a sentence, and optionally more detail in smaller type. */
 export interface Caption {
@@ -9,9 +10,11 @@ export interface Caption {
   detail?: string;
 }
 
-/** The height of the caption below the picture. */
+/** The usual height of the caption below the picture. */
 export const CAPTION = 96;
 const MARGIN = 20;
+/** The space above and below a caption, together. */
+const PADDING = 12;
 
 type Context = CanvasRenderingContext2D;
 
@@ -61,55 +64,62 @@ export async function imageOf(
   return image;
 }
 
-/** Fills a canvas with a picture of the given size, and its caption below it. */
+/** One line of a caption. */
+interface Line {
+  text: string;
+  font: string;
+  colour: string;
+  height: number;
+}
+
+/** Returns the height that a caption needs below a picture of the given width. */
+export function captionHeight(caption: Caption, width: number): number {
+  const lines = captionLines(newCanvas({ width: 1, height: 1 }, 1), caption, width);
+  return Math.max(CAPTION, Math.ceil(heightOf(lines)) + PADDING);
+}
+
+/** Fills a canvas with a picture of the given size, and its caption in `space` pixels below it. */
 export function drawStill(
   c: Context,
   picture: CanvasImageSource,
   size: Size,
   caption: Caption,
+  space = CAPTION,
 ): void {
   const { width, height } = size;
-  const { paper, ink, muted } = inks();
-  c.fillStyle = paper;
-  c.fillRect(0, 0, width, height + CAPTION);
+  c.fillStyle = inks().paper;
+  c.fillRect(0, 0, width, height + space);
   c.drawImage(picture, 0, 0, width, height);
 
+  const lines = captionLines(c, caption, width);
+  let y = height + Math.max(0, space - heightOf(lines)) / 2;
+  c.textAlign = "center";
+  c.textBaseline = "top";
+  for (const line of lines) {
+    c.font = line.font;
+    c.fillStyle = line.colour;
+    c.fillText(line.text, width / 2, y, width - 2 * MARGIN);
+    y += line.height;
+  }
+}
+
+/** Wraps a caption in the largest type that fits the usual height, or else in the smallest. */
+function captionLines(c: Context, caption: Caption, width: number): Line[] {
+  const { ink, muted } = inks();
   const style = getComputedStyle(document.documentElement);
-  const paragraph = (text: string, pixels: number, family: string, colour: string) => {
+  const paragraph = (text: string, pixels: number, family: string, colour: string): Line[] => {
     const font = `${pixels}px ${style.getPropertyValue(family)}`;
     c.font = font;
-    return wrap(c, text, width - 2 * MARGIN).map((line) => ({
-      line,
-      font,
-      colour,
-      step: pixels * 1.35,
-    }));
+    const fits = (line: string) => c.measureText(line).width <= width - 2 * MARGIN;
+    return wrap(text, fits).map((line) => ({ text: line, font, colour, height: pixels * 1.35 }));
   };
-  // Use the largest type in which the whole caption fits.
   const layouts = [22, 19, 16, 14, 12].map((pixels) => [
     ...paragraph(caption.sentence, pixels, "--serif", ink),
     ...paragraph(caption.detail ?? "", Math.min(15, pixels - 1), "--sans", muted),
   ]);
-  const heightOf = (lines: { step: number }[]) => lines.reduce((sum, { step }) => sum + step, 0);
-  const lines = layouts.find((lines) => heightOf(lines) <= CAPTION - 12) ?? layouts.at(-1)!;
-  let y = height + Math.max(0, CAPTION - heightOf(lines)) / 2;
-  c.textAlign = "center";
-  c.textBaseline = "top";
-  for (const { line, font, colour, step } of lines) {
-    c.font = font;
-    c.fillStyle = colour;
-    c.fillText(line, width / 2, y, width - 2 * MARGIN);
-    y += step;
-  }
+  return layouts.find((lines) => heightOf(lines) <= CAPTION - PADDING) ?? layouts.at(-1)!;
 }
 
-/** Breaks a text into lines of at most `width` pixels. */
-function wrap(c: Context, text: string, width: number): string[] {
-  const lines: string[] = [];
-  for (const word of text.match(/\S{1,60}/gu) ?? []) {
-    const longer = `${lines.at(-1)} ${word}`;
-    if (lines.length && c.measureText(longer).width <= width) lines[lines.length - 1] = longer;
-    else lines.push(word);
-  }
-  return lines;
+function heightOf(lines: Line[]): number {
+  return lines.reduce((sum, { height }) => sum + height, 0);
 }

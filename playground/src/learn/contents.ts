@@ -3,7 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { inCourse, type Place } from "../state/course";
-import { pathGroups } from "./paths";
+import { pathGroups } from "./path-list";
 
 export function contents(app: App, here: Place): TemplateResult {
   const { lessons } = app;

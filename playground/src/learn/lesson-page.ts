@@ -159,6 +159,7 @@ function turns(app: App, here: Place): TemplateResult {
       ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
       ${app.store.state.writing ? nothing : workbenchButton(app)}
       ${inCourse(here) ? articleLink(app, here) : nothing}
+      ${inCourse(here) ? aid("Play the game “Break it”", () => app.deferred!.openGame()) : nothing}
       ${last && path === lessons.paths[0] ? aid("Find the rules in the code", showCode) : nothing}
     </p>
     ${alone ? nothing : contents(app, here)}

@@ -39,7 +39,7 @@ const SYNONYMS = [
   ["clock", "timeout", "time"],
   ["heartbeat", "ping", "keepalive", "failure detector"],
   ["byzantine", "lie", "liar", "malicious"],
-  ["flp", "impossible", "impossibility", "forever", "no progress"],
+  ["flp", "impossible", "impossibility", "livelock", "no progress"],
   ["raft", "multi paxos", "replicated log"],
   ["hole", "gap"],
   ["ballot", "round number", "proposal number", "ticket", "round"],

@@ -11,7 +11,7 @@ const TEXTBOOK: Record<string, string> = {
   "raises=no": "Accepting a ballot does not count as promising it",
   "count=across": "A learner adds up votes from different ballots",
   "report=no": "A promise does not report the value that was accepted",
-  "answer=at-least": "An acceptor may promise the same ballot to several proposers",
+  "answer=at-least": "An acceptor may promise the same ballot again, to any proposer",
   "answer=once": "An acceptor does not answer a repeated prepare",
   "answer-against=accepted": "A prepare is compared with the last vote instead of the promise",
   "accept=equal": "An acceptor accepts only the exact ballot that it has promised",
@@ -33,6 +33,20 @@ const TEXTBOOK: Record<string, string> = {
   "refused=failed": "A client is told that its command failed when a ballot is rejected",
   "answers=early": "An acceptor replies before its state is on disk",
 };
+
+/** The options that only tune a correct protocol, and that the production core has too. */
+const TUNING: Record<string, string> = {
+  "refuse=nack": "An acceptor sends a rejection instead of staying silent",
+  "accept-to=responders": "A proposer sends its accept only to the acceptors that promised",
+  "learn=all": "Acceptors send their votes to every node",
+};
+
+/** Says what an option of single-value Paxos does, without a period, if there is a sentence. */
+export function ruleSentence(word: string): string | undefined {
+  const [name, value] = word.split("=");
+  if (name === "disk") return forgotten(value).slice(0, -1) || undefined;
+  return TEXTBOOK[word] ?? TUNING[word];
+}
 
 const TEXTBOOK_LOG: Record<string, string> = {
   "elect=timeout": "A server starts elections even if it cannot reach a quorum",

@@ -5,6 +5,8 @@ import type { Arrow } from "../engine/layout";
 export interface Fading {
   /** Whether to fade the messages that never arrive. */
   undelivered: boolean;
+  /** Whether the message that has just been sent can be faded too. */
+  latest?: boolean;
   /** If more messages than this are in flight, only those that arrive next stay as they are. */
   crowd: number;
   /** Whether a message stays as it is in any case, given the event that sent it. */
@@ -21,8 +23,9 @@ export function faintMessages(
   fading: Fading | undefined,
 ): Set<number> {
   if (!fading) return new Set();
-  // The caption describes the message that has just been sent, so that one is never faded.
-  const flying = arrows.filter((a) => a.send < position - 1 && (a.end < 0 || a.end >= position));
+  // The caption describes the message that has just been sent, so that one normally stays.
+  const sent = fading.latest ? position : position - 1;
+  const flying = arrows.filter((a) => a.send < sent && (a.end < 0 || a.end >= position));
   const arriving = flying.filter((a) => a.end >= 0).sort((a, b) => a.end - b.end);
   const undelivered = flying.filter((a) => a.end < 0).sort((a, b) => b.send - a.send);
   const wanted = fading.undelivered ? arriving.length : flying.length;

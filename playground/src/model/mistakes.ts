@@ -18,9 +18,13 @@ export interface Mistake {
 }
 
 const THIRD_BALLOT = "a third ballot";
+const FORGOTTEN_BALLOT = "a proposer that forgets its ballot in a restart";
 
 /** Either rule keeps an older vote from replacing a newer one, as the variants of B-14 show. */
 const protectsVotes = (o: Options) => o.keep === "highest" || o.accept === "equal";
+
+const storesBallot = ({ disk = "all" }: Options) =>
+  disk.split(",").some((field) => field === "all" || field === "n");
 
 const MISTAKES: Mistake[] = [
   {
@@ -36,7 +40,7 @@ const MISTAKES: Mistake[] = [
   { option: /^report=no/, id: "M-44" },
   { option: /^ballots=one/, id: "B-19", needs: "more ballots" },
   { option: /^count=across/, id: "B-20", needs: "separate learners" },
-  { option: /^stale=counted/, id: "B-16", needs: THIRD_BALLOT },
+  { option: /^stale=counted/, id: "B-16", needs: "a proposer that tries a second ballot" },
   { option: /^believe=yes/, id: "B-25" },
   { option: /^tally=messages/, id: "B-17" },
   { option: /^count-nack=yes/, id: "X-07", case: 2, needs: "acceptors that send rejections" },
@@ -44,7 +48,13 @@ const MISTAKES: Mistake[] = [
   { option: /^answers=early/, id: "B-01" },
   { option: /^recall=promise/, id: "B-06" },
   { option: /^wiped=votes/, id: "B-11", needs: "a wiped disk" },
-  { option: /^echo=no/, id: "B-21", needs: "a proposer that forgets its ballot in a restart" },
+  {
+    option: /^answer=at-least/,
+    id: "L-17",
+    needs: FORGOTTEN_BALLOT,
+    unless: storesBallot,
+  },
+  { option: /^echo=no/, id: "B-21", needs: FORGOTTEN_BALLOT },
   // The disk lacks the promise, or a part of the vote.
   { option: /^disk=(?!.*(all|n_h))/, id: "B-02" },
   { option: /^disk=(?!.*(all|n_a.*v_a|v_a.*n_a))/, id: "B-03" },

@@ -1,51 +1,121 @@
 // Finds the moments that led to a run's outcome, for someone who has not watched it.
 
 import { Kind, NO_NODE, Note } from "../engine/core.gen";
-import { EventIndex } from "./event-index";
+import { worstViolation } from "./failure";
+import { lapseAt } from "./lapses";
 import { changesLink, endOfChange } from "./links";
-import { type Narrator, withFullStop } from "./narration";
-import { endOfStep } from "./navigation";
+import { describeLosses } from "./losses";
+import { roundsOf } from "./memory";
+import { missingRule } from "./missing-rule";
+import { type Narrator, secondPerson, withFullStop } from "./narration";
+import { endOfStep, startOfStep } from "./navigation";
 import { hasBallots, isChoice, isSingleValue, learning, reasonAt } from "./reasons";
-import { isIgnored, isRejection, laterRejections, setbackAt } from "./setbacks";
+import { forgottenPromise, isIgnored, isRejection, laterRejections, setbackAt } from "./setbacks";
 
 /** A moment that matters for the outcome. */
 export interface Moment {
   event: number;
   text: string;
+  /** Set at the one moment at which a missing rule would have prevented the run's failure. */
+  remedy?: string;
   /** How many moments were left out just before this one. */
-  omitted: number;
+  omitted?: number;
 }
 
 /**
  * Returns the proposals, faults and reasons of a run. If there are more than `limit`, it leaves out
- * those in the middle, except for a choice, its first learner and a violation.
+ * those in the middle, except for a choice, its first learner, a violation and its cause.
  */
 export function keyMoments(narrator: Narrator, limit: number): Moment[] {
-  const events = notableEvents(narrator);
+  const told = withoutOutcome(narrator, withCause(narrator, allMoments(narrator)));
+  const all = merged(narrator, told);
   const moments: Moment[] = [];
   let omitted = 0;
-  for (const [n, event] of events.entries()) {
-    const isInMiddle = n >= limit / 2 && n < events.length - limit / 2;
-    if (isInMiddle && !isDecisive(narrator, event)) {
+  for (const [n, moment] of all.entries()) {
+    const isInMiddle = n >= limit / 2 && n < all.length - limit / 2;
+    if (isInMiddle && !isDecisive(narrator, moment)) {
       omitted++;
       continue;
     }
-    moments.push({ event, text: describeMoment(narrator, event), omitted });
+    moments.push({ ...moment, omitted });
     omitted = 0;
   }
   return moments;
 }
 
-function notableEvents(narrator: Narrator): number[] {
-  const events: number[] = [];
+function allMoments(narrator: Narrator): Moment[] {
+  const moments: Moment[] = [];
   const seen = new Set<string>();
-  for (let i = 0; i < narrator.trace.count; i++) {
-    const topic = recurringTopic(narrator, i);
-    if (topic ? !seen.has(topic) : isNotable(narrator, i) || reasonAt(narrator, i))
-      events.push(i);
+  for (let event = 0; event < narrator.trace.count; event++) {
+    // A vote can both overwrite another and complete a quorum, and then has two sentences.
+    const lapse = lapseAt(narrator, event);
+    if (lapse) moments.push({ event, text: lapse });
+
+    const topic = recurringTopic(narrator, event);
+    if (topic ? !seen.has(topic) : isNotable(narrator, event) || reasonAt(narrator, event))
+      moments.push({ event, text: describeMoment(narrator, event) });
     if (topic) seen.add(topic);
   }
-  return events;
+  return moments;
+}
+
+/** Marks the moment at which a missing rule would have prevented the failure. */
+function withCause(narrator: Narrator, moments: Moment[]): Moment[] {
+  const { trace } = narrator;
+  const cause = missingRule(narrator);
+  if (!cause) return moments;
+  const { event, fact, remedy } = cause;
+  const at = moments.findIndex((moment) => moment.event >= event);
+  if (!fact) return moments.map((moment, n) => (n === at ? { ...moment, remedy } : moment));
+
+  // The checker reports a broken promise too, which would say the same again.
+  const repeatsFact = ({ event: i }: Moment): boolean =>
+    trace.kind(i) === Kind.Violation && trace.note(i) === "promise" && trace.cause(i) === event;
+  return moments
+    .toSpliced(at < 0 ? moments.length : at, 0, { event, text: secondPerson(fact), remedy })
+    .filter((moment) => !repeatsFact(moment));
+}
+
+/** Once two values are chosen, these violations only say so again in other words. */
+const RESTATEMENTS = ["safe-proposal", "agree"];
+
+/** Removes the violations that repeat the run's outcome, which the page states above the list. */
+function withoutOutcome(narrator: Narrator, moments: Moment[]): Moment[] {
+  const { trace } = narrator;
+  const worst = worstViolation(trace);
+  if (worst < 0) return moments;
+  const restatements = trace.note(worst) === "chosen-once" ? RESTATEMENTS : [];
+  // Without another sentence about its step, the list would not show when the run fails.
+  const start = startOfStep(trace, worst);
+  const isTold = moments.some(
+    ({ event }) => start <= event && event < worst && trace.kind(event) !== Kind.Violation,
+  );
+  return moments.filter(({ event, text }) => {
+    if (event === worst) return !isTold || text !== withFullStop(narrator.violation(worst));
+    return trace.kind(event) !== Kind.Violation || !restatements.includes(trace.note(event));
+  });
+}
+
+/** Turns consecutive losses into one moment, and likewise further copies of one message. */
+function merged(narrator: Narrator, moments: Moment[]): Moment[] {
+  const { trace } = narrator;
+  const groups: Moment[][] = [];
+  for (const moment of moments) {
+    const previous = groups.at(-1)?.[0];
+    const kind = trace.kind(moment.event);
+    const continues =
+      previous &&
+      trace.kind(previous.event) === kind &&
+      (kind === Kind.Lose || (kind === Kind.Duplicate && previous.text === moment.text));
+    if (continues) groups.at(-1)!.push(moment);
+    else groups.push([moment]);
+  }
+  return groups.map((group) => {
+    const events = group.map(({ event }) => event);
+    const event = events.at(-1)!;
+    if (group.length === 1 || trace.kind(event) !== Kind.Lose) return group[0]!;
+    return { event, text: describeLosses(narrator, events) };
+  });
 }
 
 /** Returns a key for the events of which only the first is worth listing, or else "". */
@@ -60,14 +130,16 @@ function recurringTopic(narrator: Narrator, i: number): string {
   return `rejected ${trace.ballot(i)} ${trace.to(i)} ${trace.vBallot(i) > trace.ballot(i)}`;
 }
 
-function isDecisive(narrator: Narrator, i: number): boolean {
-  const kind = narrator.trace.kind(i);
-  return kind === Kind.Violation || kind === Kind.Chosen || isChoice(narrator, i);
+function isDecisive(narrator: Narrator, { event, remedy }: Moment): boolean {
+  const kind = narrator.trace.kind(event);
+  const isResult = kind === Kind.Violation || kind === Kind.Chosen || isChoice(narrator, event);
+  return isResult || remedy !== undefined;
 }
 
 function describeMoment(narrator: Narrator, i: number): string {
   const kind = narrator.trace.kind(i);
-  if (kind === Kind.Violation) return withFullStop(narrator.violation(i));
+  if (kind === Kind.Violation)
+    return forgottenPromise(narrator, i) || withFullStop(narrator.violation(i));
   if (kind === Kind.Chosen) return learning(narrator, i);
   if (isRejection(narrator, i)) return setbackAt(narrator, i) + laterRejections(narrator, i);
   return (
@@ -80,12 +152,13 @@ function describeMoment(narrator: Narrator, i: number): string {
 /** Completes the sentence of a proposal with its ballot, unless it is its proposer's first. */
 function retry({ trace, describe }: Narrator, i: number): string {
   if (trace.note(i) !== Note.Proposes || !hasBallots(describe)) return "";
-  const own = rounds.find(trace, trace.node(i), endOfStep(trace, i) + 1);
-  const isRetry = own.length > 1 && own.at(-1)! > i;
-  return isRetry ? ` in a new attempt, ballot ${trace.ballot(own.at(-1)!)}` : "";
+  const earlier = roundsOf.find(trace, trace.node(i), endOfStep(trace, i) + 1);
+  const round = earlier.pop() ?? -1;
+  if (round < i || !earlier.length) return "";
+  const ballot = trace.ballot(round);
+  const isReused = earlier.some((other) => trace.ballot(other) === ballot);
+  return ` in a new attempt, ${isReused ? `using ballot ${ballot} again` : `ballot ${ballot}`}`;
 }
-
-const rounds = new EventIndex((t, i) => (t.note(i) === Note.Round ? t.node(i) : undefined));
 
 function isNotable({ trace, describe }: Narrator, i: number): boolean {
   switch (trace.kind(i)) {

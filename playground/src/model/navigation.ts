@@ -116,6 +116,11 @@ export function messageEvents(
   return { sent, ends, ended: ends.length < copies ? -1 : ends.at(-1)! };
 }
 
+/** Returns the event that sent the message of event i, even if that event is about a copy. */
+export function sendOf(trace: Trace, i: number): number {
+  return messageEvents(trace, trace.message(i)).sent;
+}
+
 /**
  * Returns the event after which an action on a message takes effect. That is the current event if
  * the message is in flight, and otherwise the event that sent it.

@@ -5,8 +5,10 @@
 import type { Describe } from "../engine/abi";
 import { Kind, NO_NUMBER, Note } from "../engine/core.gen";
 import { EventIndex } from "./event-index";
+import { crashesOf, deliveryBehind, votesOf } from "./memory";
 import { type Narrator, number, secondPerson } from "./narration";
-import { endOfStep, startOfStep } from "./navigation";
+import { endOfStep, sendOf, startOfStep } from "./navigation";
+import type { Trace } from "./trace";
 
 export const listOf = (items: Iterable<string>): string =>
   new Intl.ListFormat("en-GB").format(items);
@@ -63,21 +65,34 @@ export function isMessage(
   return trace.kind(i) === kind && describe.kinds?.[trace.type(i)]?.name === name;
 }
 
+/** Returns the votes that form a quorum with event i, in their order. */
+export function votersOf({ trace }: Narrator, i: number): number[] {
+  return votes
+    .find(trace, trace.value(i), i + 1)
+    .filter((vote) => trace.ballot(vote) === trace.ballot(i));
+}
+
 function choice(narrator: Narrator, i: number): string {
   const { trace } = narrator;
-  const same = votes
-    .find(trace, trace.value(i), i + 1)
-    .filter((v) => trace.ballot(v) === trace.ballot(i));
-  const voters = listOf(new Set(same.map((v) => narrator.node(trace.node(v)))));
+  const voters = listOf(new Set(votersOf(narrator, i).map((v) => narrator.node(trace.node(v)))));
   const ballot = number(trace.ballot(i));
   const because = `a quorum (${voters}) has accepted it${ballot && ` in ballot ${ballot}`}`;
-  return `Now ${trace.value(i)} is chosen, because ${because}.`;
+  const isSecond = otherVotes(trace, i).some((vote) => isChoice(narrator, vote));
+  return `Now ${trace.value(i)} is chosen${isSecond ? " too" : ""}, because ${because}.`;
+}
+
+/** Returns the votes before event i for other values than its own. */
+function otherVotes(trace: Trace, i: number): number[] {
+  return votes
+    .keys(trace, i)
+    .filter((value) => value !== trace.value(i))
+    .flatMap((value) => votes.find(trace, value, i));
 }
 
 /** Explains the value of the accept that event i sends, if it is the first of its ballot. */
 function adoption(narrator: Narrator, i: number): string {
   const { trace, describe } = narrator;
-  const promises = promisesBefore(narrator, i);
+  const promises = countedPromises(narrator, i);
   if (!promises.length) return "";
   const reports = promises.filter((p) => trace.vValue(p));
   if (!reports.length) return missedVote(narrator, i, promises);
@@ -93,9 +108,13 @@ function adoption(narrator: Narrator, i: number): string {
   const latest = reports[0]!;
   const although = `although ${reported(latest)}`;
   const source = reports.find((r) => trace.vValue(r) === value);
-  if (rule === "none" && !source) return `${proposer} keeps its own value ${value}, ${although}.`;
-  if (rule === "none" || !source || own === value) return "";
-  const adopts = `${proposer} adopts ${value}${own && ` instead of its own ${own}`}`;
+  const ignoresLatest = trace.vValue(latest) !== value;
+  if (rule === "none")
+    return ignoresLatest ? `${proposer} keeps its own value ${value}, ${although}.` : "";
+  const changesNothing = own === value && !ignoresLatest;
+  if (!source || changesNothing) return "";
+  const instead = own && own !== value ? ` instead of its own ${own}` : "";
+  const adopts = `${proposer} adopts ${value}${instead}`;
   const sentence = `${adopts}, because ${reported(source)}`;
   if (trace.vBallot(source) < trace.vBallot(latest)) return `${sentence}, ${although}.`;
   return rule ? `${sentence}.` : `${sentence}, the highest ballot reported.`;
@@ -104,17 +123,31 @@ function adoption(narrator: Narrator, i: number): string {
 /** Explains the accept at event i, if a lower ballot has a vote for another value. */
 function missedVote(narrator: Narrator, i: number, promises: number[]): string {
   const { trace } = narrator;
-  const missed = votes
-    .keys(trace, i)
-    .filter((value) => value !== trace.value(i))
-    .flatMap((value) => votes.find(trace, value, i))
-    .find((vote) => trace.ballot(vote) < trace.ballot(i));
-  if (missed === undefined) return "";
-  const senders = listOf(new Set(promises.map((p) => narrator.node(trace.from(p)))));
+  const missed = otherVotes(trace, i).filter((vote) => trace.ballot(vote) < trace.ballot(i));
+  if (!missed.length) return "";
+
+  const senders = new Set(promises.map((p) => trace.from(p)));
+  const names = listOf([...senders].map((n) => narrator.node(n)));
+  // An acceptor that votes after its promise has hidden nothing, and must not seem to.
+  const hadVoted = promises.some(
+    (p) => votesOf.find(trace, trace.from(p), sendOf(trace, p)).length,
+  );
+  const reason = hadVoted
+    ? `${names} promised without mentioning a vote`
+    : `${names} had not voted when ${senders.size > 1 ? "they" : "it"} promised`;
+  const proposer = narrator.title(trace.node(i));
+  const sentence = `${proposer} continues with ${trace.value(i)}, because ${reason}.`;
+
+  // If a voter is in the quorum, an earlier step has already explained why its vote is missing.
+  if (missed.some((vote) => senders.has(trace.node(vote)))) return sentence;
+  const vote = missed[0]!;
+  const isSameVote = (other: number) =>
+    trace.ballot(other) === trace.ballot(vote) && trace.value(other) === trace.value(vote);
+  const voters = [...new Set(missed.filter(isSameVote).map((other) => trace.node(other)))];
+  const subject = listOf(voters.map((n, k) => (k ? narrator.node(n) : narrator.title(n))));
   return (
-    `${narrator.title(trace.node(i))} continues with ${trace.value(i)}, because ${senders} ` +
-    `promised without mentioning a vote. Yet ${narrator.node(trace.node(missed))} had accepted ` +
-    `${trace.value(missed)} in ballot ${number(trace.ballot(missed))}.`
+    `${sentence} ${subject} accepted ${trace.value(vote)} in ballot ` +
+    `${number(trace.ballot(vote))}, but ${voters.length > 1 ? "are" : "is"} not in this quorum.`
   );
 }
 
@@ -122,25 +155,32 @@ function missedVote(narrator: Narrator, i: number, promises: number[]): string {
  * Returns the promises that led to the accept at event i, the highest reported vote first.
  * It returns none if the proposer has already sent an accept in this ballot.
  */
-function promisesBefore(narrator: Narrator, i: number): number[] {
+export function countedPromises(narrator: Narrator, i: number): number[] {
   const { trace, describe } = narrator;
-  const countsStale = describe.code!.options.stale === "counted";
+  const { stale, echo } = describe.code!.options;
+  const crash = crashesOf.find(trace, trace.node(i), i).at(-1) ?? -1;
+  const counts = (promise: number): boolean => {
+    if (stale !== "counted" && trace.ballot(promise) !== trace.ballot(i)) return false;
+    // A proposer normally recognizes the replies to the requests that it sent before a crash.
+    const request = requestBehind(trace, promise);
+    return echo === "no" || request < 0 || request > crash;
+  };
+
   const promises: number[] = [];
   for (let e = i - 1; e >= 0; e--) {
     if (trace.node(e) !== trace.node(i)) continue;
     if (isMessage(narrator, e, Kind.Send, "accept")) return [];
     if (trace.kind(e) === Kind.Note && trace.note(e) === Note.Round) break;
-    const counts = countsStale || trace.ballot(e) === trace.ballot(i);
-    if (counts && isMessage(narrator, e, Kind.Deliver, "promise")) promises.unshift(e);
+    if (isMessage(narrator, e, Kind.Deliver, "promise") && counts(e)) promises.unshift(e);
   }
-  // After a restart with a reused ballot, the trace does not show which promises were counted.
-  if (rounds.find(trace, `${trace.node(i)} ${trace.ballot(i)}`, i).length > 1) return [];
   return promises.sort((a, b) => trace.vBallot(b) - trace.vBallot(a));
 }
 
-const rounds = new EventIndex((t, i) =>
-  t.kind(i) === Kind.Note && t.note(i) === Note.Round ? `${t.node(i)} ${t.ballot(i)}` : undefined,
-);
+/** Returns the event that sent the request whose reply arrives at event i, or -1 for a forgery. */
+function requestBehind(trace: Trace, i: number): number {
+  const request = deliveryBehind(trace, sendOf(trace, i));
+  return request < 0 ? -1 : sendOf(trace, request);
+}
 
 /** The events that can change the value which a node wants, by node. A command has no ballot. */
 const wishes = new EventIndex((t, i) => {

@@ -12,6 +12,7 @@ import {
 import type { Arrow, Layout } from "../engine/layout";
 import { hueNamedIn, RED } from "../engine/value-colours";
 import { type Fading, faintMessages } from "./faint";
+import { deliveryBehind, votesOf } from "./memory";
 import type { Narrator } from "./narration";
 
 export interface Moment {
@@ -45,27 +46,35 @@ const LONGEST_CELL = 10;
 export function clusterAt(moment: Moment): Cluster {
   const { snapshot, narrator, layout } = moment;
   const { describe } = narrator;
-  const colour = (label: string) => (layout.coloursValues ? { owner: ownerOfColour(label) } : {});
+  const colourOfNode = (n: number | undefined) => (n === undefined ? n : layout.colourOf(n));
+  const coloured = <Part extends { owner?: number | undefined }>(part: Part, label: string) => ({
+    ...part,
+    owner: layout.coloursValues ? ownerOfColour(label) : colourOfNode(part.owner),
+  });
   const arrows = snapshot.messages.flatMap((m) => (!m.heartbeat && layout.arrowOf(m.id)) || []);
   const faint = faintMessages(arrows, snapshot.events, moment.fading);
-  const nodes = snapshot.nodes.map((node, n) => ({
-    ...node,
-    ...colour(""),
-    // In Play, a visitor stops a server. Scenarios, lessons and the account say that it is down.
-    status: node.status === "stopped" ? "down" : node.status,
-    log: node.log.map((cell) => ({
-      ...cell,
-      ...colour(cell.label),
-      label: shortLabel(cell.label),
-    })),
-    rows: moment.rows.flatMap((row) => line(moment, row, n) ?? []),
-  }));
+  const nodes = snapshot.nodes.map((node, n): FrameNode => {
+    const { lease } = node;
+    const accepted = acceptedBy(moment, n);
+    return {
+      ...coloured(node, ""),
+      ...(lease && { lease: { ...lease, colour: colourOfNode(lease.holder) } }),
+      // In Play, a visitor stops a server. Scenarios, lessons and the account say that it is down.
+      status: node.status === "stopped" ? "down" : node.status,
+      log: node.log.map((cell) => ({
+        ...coloured(cell, cell.label),
+        label: shortLabel(cell.label),
+      })),
+      rows: moment.rows.flatMap((row) => line(moment, row, n) ?? []),
+      accepted: accepted && coloured(accepted, accepted.value),
+    };
+  });
   const messages = messagesAt(moment).map((m) => {
     // The diagram's label for a change of members is too long, and a batch has no value in it.
     const label = m.kind === "members" ? m.label : narrator.label(m.id);
     const fits = label.length <= LONGEST_LABEL;
     const shown = fits ? label : `${label.slice(0, LONGEST_LABEL - 1)}…`;
-    return { ...m, ...colour(label), label: shown, faint: faint.has(m.id) };
+    return { ...coloured(m, label), label: shown, faint: faint.has(m.id) };
   });
   const hasRow = (n: number) => (row: string) =>
     describe.rows.find((r) => r.name === rowsIn(row)[0])?.nodes?.includes(n) ?? true;
@@ -74,10 +83,25 @@ export function clusterAt(moment: Moment): Cluster {
     nodes,
     messages,
     coloursValues: layout.coloursValues,
-    quorums: (snapshot.quorums ?? []).map((quorum) => ({ ...quorum, ...colour(quorum.value) })),
+    quorums: (snapshot.quorums ?? []).map((quorum) => coloured(quorum, quorum.value)),
     rows: Math.max(0, ...nodes.map((_, n) => moment.rows.filter(hasRow(n)).length)),
     longestCell: Math.min(snapshot.longestCell ?? 0, LONGEST_CELL),
   };
+}
+
+/** Returns the value that a node has accepted, if its lines of state show that value too. */
+function acceptedBy(moment: Moment, node: number): FrameNode["accepted"] {
+  const { trace } = moment.narrator;
+  const showsValue = (row: string) =>
+    rowsIn(row).includes("accepted_value") && line(moment, row, node);
+  const value = moment.rows.some(showsValue) && line(moment, "{accepted_value}", node)?.text;
+  if (!value) return undefined;
+  const vote = votesOf
+    .find(trace, node, moment.snapshot.events)
+    .filter((i) => trace.value(i) === value)
+    .at(-1);
+  const request = vote === undefined ? -1 : deliveryBehind(trace, vote);
+  return { value, owner: request < 0 ? undefined : trace.from(request) };
 }
 
 /** Returns the `owner` that has the color named in a label. */

@@ -3,11 +3,10 @@
 
 import { Kind, Note } from "../engine/core.gen";
 import { EventIndex } from "./event-index";
+import { acrossRestart, type Memory, memoryBefore, restartsOf, wipesOf } from "./memory";
 import { type Narrator, number, secondPerson } from "./narration";
 import { startOfStep } from "./navigation";
 import { hasBallots, isMessage, listOf } from "./reasons";
-import { TableState } from "./table-state";
-import type { Trace } from "./trace";
 
 /** Describes event i in full sentences if it is such a setback, and otherwise returns "". */
 export function setbackAt(narrator: Narrator, i: number): string {
@@ -71,14 +70,9 @@ export function laterRejections(narrator: Narrator, i: number): string {
   return ` ${listOf(others)} ${others.length > 1 ? "refuse" : "refuses"} it too.`;
 }
 
-const wipes = new EventIndex((t, i) =>
-  t.kind(i) === Kind.Note && t.note(i) === Note.Wiped ? t.node(i) : undefined,
-);
-const crashes = new EventIndex((t, i) => (t.kind(i) === Kind.Crash ? t.node(i) : undefined));
-
 /** Whether the node of event i stays out of all ballots, because it has lost its disk. */
 function abstains({ trace, describe }: Narrator, i: number): boolean {
-  const wasWiped = wipes.find(trace, trace.node(i), i).length > 0;
+  const wasWiped = wipesOf.find(trace, trace.node(i), i).length > 0;
   return wasWiped && hasBallots(describe) && describe.code!.options.wiped !== "votes";
 }
 
@@ -90,17 +84,38 @@ export function isIgnored(narrator: Narrator, i: number): boolean {
 
 /** Compares the node's state with that before its crash, so it holds whatever caused a loss. */
 function restart(narrator: Narrator, i: number): string {
-  const { trace } = narrator;
-  const node = trace.node(i);
-  const crash = crashes.find(trace, node, i).at(-1) ?? i;
-  const [before, after] = [memoryOf(narrator, node, crash), memoryOf(narrator, node, i + 1)];
-  const lost = before.filter((fact) => !after.includes(fact));
-  const isEmpty = wipes.find(trace, node, i).some((wipe) => wipe > crash);
-  const restarts = `${narrator.title(node)} restarts${isEmpty ? " with an empty disk" : ""}`;
+  const node = narrator.trace.node(i);
+  const memory = acrossRestart(narrator, i);
+  const before = factsIn(memory.before);
+  const lost = before.filter((fact) => !factsIn(memory.after).includes(fact));
+  const disk = memory.wasWiped ? " with an empty disk" : "";
+  const restarts = `${narrator.title(node)} restarts${disk}`;
   const silence = abstains(narrator, i) ? whySilent(narrator, node) : "";
   if (lost.length) return `${restarts}, and has forgotten ${listOf(lost)}.${silence}`;
   if (before.length) return `${restarts} from its disk, with ${listOf(before)}.${silence}`;
   return `${restarts}.${silence}`;
+}
+
+/**
+ * Describes the violation at event i if it is a vote against a promise that a restart has erased.
+ * The checker's own sentence would suggest that the acceptor has ignored its promise.
+ */
+export function forgottenPromise(narrator: Narrator, i: number): string {
+  const { trace, describe } = narrator;
+  const vote = trace.cause(i);
+  const isBreach = trace.note(i) === "promise" && trace.kind(vote) === Kind.Accept;
+  if (!isBreach || !hasBallots(describe)) return "";
+  const ballot = trace.ballot(vote);
+  if (memoryBefore(narrator, vote).promised > ballot) return "";
+  const promised = restartsOf
+    .find(trace, trace.node(vote), vote)
+    .map((restart) => acrossRestart(narrator, restart).before.promised)
+    .find((before) => before > ballot);
+  if (promised === undefined) return "";
+  return secondPerson(
+    `${narrator.title(trace.node(vote))} accepts ${trace.value(vote)} in ballot ${ballot}, ` +
+      `having forgotten that it promised ballot ${promised}.`,
+  );
 }
 
 function whySilent({ describe }: Narrator, node: number): string {
@@ -111,24 +126,12 @@ function whySilent({ describe }: Narrator, node: number): string {
   return " It no longer proposes, because it might use a ballot twice.";
 }
 
-const tables = new WeakMap<Trace, TableState>();
-
-/** Returns a phrase for each fact that a node holds after `position` events. */
-function memoryOf({ trace, describe }: Narrator, node: number, position: number): string[] {
-  const { rows, nodes } = describe;
-  const table = tables.get(trace) ?? new TableState(trace, rows.length, nodes.length);
-  tables.set(trace, table);
-  const cells = table.at(position);
-  const read = (name: string): string => {
-    const change = cells[rows.findIndex((row) => row.name === name) * nodes.length + node] ?? -1;
-    const cell = change < 0 ? undefined : trace.changeCell(change);
-    return cell && "text" in cell ? cell.text : "";
-  };
-  const [promised, ballot, vote] = [read("promised"), read("accepted"), read("accepted_value")];
-  const [attempt, learned] = [read("n"), read("value")];
-  return [
-    promised && `its promise for ballot ${promised}`,
-    ballot && vote && `its vote for ${vote} in ballot ${ballot}`,
-    learned ? `the chosen value ${learned}` : attempt && `its progress in ballot ${attempt}`,
-  ].filter(Boolean);
+/** Returns a phrase for each fact that a node holds. */
+function factsIn({ promised, vote, attempt, learned }: Memory): string[] {
+  const facts: string[] = [];
+  if (promised >= 0) facts.push(`its promise for ballot ${promised}`);
+  if (vote) facts.push(`its vote for ${vote.value} in ballot ${vote.ballot}`);
+  if (learned) facts.push(`the chosen value ${learned}`);
+  else if (attempt >= 0) facts.push(`its progress in ballot ${attempt}`);
+  return facts;
 }

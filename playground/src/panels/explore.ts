@@ -3,6 +3,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { statesOf } from "../engine/verdict";
 import type { Answer, Question } from "../state/question";
 import { type Icon, icon } from "../ui/icons";
 import { withCodeSpans } from "./placeholder";
@@ -104,7 +105,7 @@ function coverage(q: Question): TemplateResult | typeof nothing {
   const largest = q.searches.filter((s) => s.result.complete).at(-1);
   if (largest)
     return html`<span class="coverage"
-      >The largest finished search found no violation in ${states(largest.result.states)}. In it,
+      >The largest finished search found no violation in ${states(statesOf(largest.result))}. In it,
       ${largest.words}.</span
     >`;
   const [smallest] = q.searches;

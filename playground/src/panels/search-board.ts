@@ -4,16 +4,8 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Describe, Expectation, Exploration } from "../engine/abi";
 import { icon } from "../ui/icons";
-import {
-  controls,
-  explorations,
-  figures,
-  formatCount,
-  headline,
-  isSearchAlone,
-  progressOf,
-  runningOne,
-} from "./search-results";
+import { figures, headline, progressOf } from "./search-figures";
+import { controls, explorations, formatCount, isSearchAlone, runningOne } from "./search-results";
 
 export function searchBoard(app: App): TemplateResult | typeof nothing {
   if (!isSearchAlone(app)) return nothing;

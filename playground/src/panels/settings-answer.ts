@@ -4,6 +4,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Exploration } from "../engine/abi";
 import { encode, withChecksum } from "../engine/link";
+import { statesOf } from "../engine/verdict";
 import { describedFailure, fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
 import { knownMistake, type Mistake } from "../model/mistakes";
 import { type Sizes, searchScenario } from "../model/settings";
@@ -11,7 +12,7 @@ import { textOf } from "../state/catalog";
 import type { Inquiry } from "../state/settings-search";
 import { audienceNotice, copy } from "../ui/clipboard";
 import { icon } from "../ui/icons";
-import { button, controls, explorations, formatCount } from "./search-results";
+import { button, controls, explorations, formatCount, retryButton } from "./search-results";
 import { changedRules, type SettingsApp } from "./settings-form";
 
 /** Returns the answer that replaces the diagram, if the scenario is the form's search. */
@@ -22,9 +23,7 @@ export function settingsAnswer(app: SettingsApp): TemplateResult | undefined {
   // Until the next run arrives, the search results still belong to the previous settings.
   const x = pending ? undefined : explorations(app)[0];
   const actions = x ? controls(app, x, !x.over) : nothing;
-  const answer = x?.over
-    ? outcome(app, x, app.copyLink, actions)
-    : progress(x?.states ?? 0, actions);
+  const answer = x?.over ? outcome(app, x, app.copyLink, actions) : progress(x, actions);
   return html`<section class="board answer">
     <div role="status" aria-busy=${!x?.over}>${answer}</div>
     ${bounds(app)}
@@ -40,24 +39,19 @@ export function answerBesideRun(app: SettingsApp, inquiry: Inquiry): TemplateRes
   </section>`;
 }
 
-function stateOf(
-  app: SettingsApp,
-  { scenario, states, stopped, result }: Inquiry,
-): TemplateResult {
+function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
+  const { scenario, stopped, result } = inquiry;
   const search = app.settingsSearch;
-  if (stopped)
-    return unknown(
-      true,
-      states,
-      button("Search again", "Start from the beginning", () => search.ask()),
-    );
+  const retry = (x: Exploration | undefined) => retryButton(x, () => search.ask(true));
+  if (stopped) return unknown(inquiry.progress, true, retry(inquiry.progress));
   if (result === undefined)
     return progress(
-      states,
+      inquiry.progress,
       button("Stop", "End the search", () => search.stop()),
     );
   if (typeof result === "string") return html`<p class="bad">The search failed: ${result}.</p>`;
-  return outcome(app, result, () => void copySearchLink(app, scenario), nothing);
+  const copyLink = () => void copySearchLink(app, scenario);
+  return outcome(app, result, copyLink, result.stopped ? retry(result) : nothing);
 }
 
 export async function copySearchLink(
@@ -73,6 +67,7 @@ export async function copySearchLink(
 function bounds(app: SettingsApp): TemplateResult {
   const { settings } = app.experiment.current!;
   const crash = searchScenario(settings).includes(" crashes ");
+  const slowDisk = searchScenario(settings).includes("disk sync ");
   const onlyProperty = searchScenario(settings).includes("expect safe ");
   return html`<dl>
       <dt>Settings</dt>
@@ -81,6 +76,7 @@ function bounds(app: SettingsApp): TemplateResult {
       <dd>
         Two proposers, two ballots and two values. Messages may be late, lost or duplicated.
         ${crash ? "One node may crash and restart." : nothing}
+        ${slowDisk ? "Writes to disk take time." : "Writes to disk are instant."}
         ${onlyProperty ? "It checks only that no later ballot replaces a chosen value." : nothing}
       </dd>
       <dt>Left out</dt>
@@ -106,16 +102,30 @@ const thirdBallot = html`<p>
   <code>1..3</code> in the workbench's Scenario tab.
 </p>`;
 
-function progress(states: number, actions: unknown): TemplateResult {
-  return html`<p class="outcome">${icon("later")}<span>Trying every order of events…</span></p>
-    <p>${formatCount(states)} states so far. Each further acceptor makes this much slower.</p>
+function progress(x: Exploration | undefined, actions: unknown): TemplateResult {
+  const activity = x?.confirmation
+    ? "A quick search found nothing. Running the full search…"
+    : "Trying every order of events…";
+  const states = formatCount(x ? statesOf(x) : 0);
+  return html`<p class="outcome">${icon("later")}<span>${activity}</span></p>
+    <p>${states} states so far. Each further acceptor makes this much slower.</p>
     <div class="actions">${actions}</div>`;
 }
 
-function unknown(stopped: boolean, states: number, actions: unknown): TemplateResult {
+function unknown(x: Exploration | undefined, stopped: boolean, actions: unknown): TemplateResult {
+  const states = formatCount(x ? statesOf(x) : 0);
+  if (x?.confirmation)
+    return html`<p class="outcome idle">
+        ${icon("unknown")}<span>Unknown: a quick search found nothing.</span>
+      </p>
+      <p>
+        It leaves out runs that could matter with these settings. The full search is much slower,
+        and ${stopped ? "was stopped" : "grew too large"} after ${states} states.
+      </p>
+      <div class="actions">${actions}</div>`;
   const why = stopped ? "you stopped the search" : "the search grew too large";
   return html`<p class="outcome idle">${icon("unknown")}<span>Unknown: ${why}.</span></p>
-    <p>It found no violation in the first ${formatCount(states)} states.</p>
+    <p>It found no violation in the first ${states} states.</p>
     <div class="actions">${actions}</div>`;
 }
 
@@ -126,20 +136,21 @@ function outcome(
   copyLink: () => void,
   retry: unknown,
 ): TemplateResult {
-  const states = `${formatCount(x.states)} states`;
+  const states = `${formatCount(statesOf(x))} states`;
   const { settings, isSearch } = app.experiment.current!;
   const share = button("Share this answer", "Copy a link that repeats this search", copyLink);
   if (x.violation) return failure(app, x, share);
   const mistake = knownMistake(settings.options);
   // An unfinished search leaves safety open, which matters more than getting stuck.
-  if (mistake && (x.complete || !mistake.stalls)) return libraryFailure(app, mistake, share);
+  if (mistake && (x.complete || !mistake.stalls))
+    return libraryFailure(app, x, mistake, html`${retry}${share}`);
   // A run by hand can go beyond the bounds of the search.
   if (app.run.state.verdict?.checks.some((check) => check.status === "breaks"))
     return html`<p class="outcome violated">
         ${icon("broken")}<span>Yes, this run goes wrong.</span>
       </p>
       <p>The search found no violation in ${states}, but the run goes beyond what it tried.</p>`;
-  if (x.complete)
+  if (x.safe)
     return html`<p class="outcome holds">
         ${icon("holds")}<span>No, it is safe within these bounds.</span>
       </p>
@@ -149,7 +160,7 @@ function outcome(
       </p>
       ${isSearch && changedRules(settings).length ? thirdBallot : nothing}
       <div class="actions">${share}</div>`;
-  return unknown(x.stopped, x.states, retry);
+  return unknown(x, x.stopped, retry);
 }
 
 function watchButton(watch: () => unknown): TemplateResult {
@@ -178,18 +189,20 @@ function failure(app: SettingsApp, x: Exploration, share: TemplateResult): Templ
     const explanation = [...rules, flaw, end].filter(Boolean).join(" ");
     play(app, describedFailure(worst.counterexample, explanation));
   };
+  // The explanation grows once the meanings have loaded, and must not move the buttons.
   return html`<p class="outcome violated">${icon("broken")}<span>Yes, it can go wrong.</span></p>
+    <div class="actions">${watchButton(watch)}${share}</div>
     <p>${flaw} The search found a run that fails.
       ${fatalEnd(x.violation, meanings[x.violation])}</p>
-    <div class="actions">${watchButton(watch)}${share}</div>
     ${counterexamples.prolongs ? html`<p>Looking for a run with two chosen values…</p>` : nothing}`;
 }
 
 /** The answer for a mistake that the search has not exposed. */
 function libraryFailure(
   app: SettingsApp,
+  x: Exploration,
   { text, id, case: chosen, needs, stalls }: Mistake & { text: string },
-  share: TemplateResult,
+  actions: TemplateResult,
 ): TemplateResult {
   const entry = app.store.state.library.find((e) => e.id === id);
   const watch = async (): Promise<void> => {
@@ -198,13 +211,14 @@ function libraryFailure(
     else app.session.toast("This scenario could not be loaded. Check your connection.");
   };
   const verdict = stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake.";
+  const search = x.confirmation && !x.complete ? "A quick search" : "The search below";
   return html`<p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
     <p>
-      The search below found no violation, but <code>${text}</code>
+      ${search} found no violation, but <code>${text}</code>
       ${stalls ? "can keep a value from being chosen" : "goes wrong"}${needs && ` with ${needs}`}.
       Scenario ${id} from the library shows how, with its own nodes and settings.
     </p>
-    <div class="actions">${watchButton(watch)}${share}</div>`;
+    <div class="actions">${watchButton(watch)}${actions}</div>`;
 }
 
 function play(app: SettingsApp, scenario: string, chosen = 0): void {

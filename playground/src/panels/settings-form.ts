@@ -3,7 +3,10 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
+import { repeat } from "lit-html/directives/repeat.js";
 import type { ProtocolOption } from "../engine/abi";
+import { ruleSentence } from "../model/deviations";
+import { RULE_CHANGES, type RuleChange, unlistedChanges } from "../model/rule-changes";
 import { optionOwner, type Settings, type Sizes } from "../model/settings";
 import type { Counterexamples } from "../state/counterexamples";
 import { canStep, canStepProposers, type Experiment } from "../state/experiment";
@@ -143,7 +146,8 @@ export function changedRules({ protocol, options }: Settings): string[] {
     .filter(([name]) => !name.endsWith("quorum"))
     .map(([name, value]) => {
       const main = mainRules(protocol).find(([n, removed]) => n === name && removed === value);
-      return main ? `Rule removed: ${main[2].toLowerCase()}.` : `Option: ${name}=${value}.`;
+      if (main) return `Rule removed: ${main[2].toLowerCase()}.`;
+      return `${ruleSentence(`${name}=${value}`) ?? `Option: ${name}=${value}`}.`;
     });
 }
 
@@ -166,15 +170,50 @@ function rulesButton(app: SettingsApp, settings: Settings): TemplateResult | typ
     </div>`;
 }
 
-export function ruleMenu(app: SettingsApp, settings: Settings): TemplateResult {
+/** The Workbench's menu, which offers every option under the name that a scenario uses. */
+function ruleMenu(app: SettingsApp, settings: Settings): TemplateResult {
+  const boxes = mainRuleBoxes(app, settings);
+  const lists = listedOptions(app, settings.protocol).map((o) => optionList(app, settings, o));
+  return html`${boxes}${variantList(app)}
+  ${boxes.length ? html`<details><summary>All options</summary>${lists}</details>` : lists}`;
+}
+
+/** The rules in plain words, for the page to read. */
+export function ruleList(app: SettingsApp, settings: Settings): TemplateResult {
+  const { options } = settings;
+  const box = (change: RuleChange) => html`<label class="check"
+    ><input
+      type="checkbox"
+      .checked=${whenIdle(app, change.isMade(options))}
+      @change=${(e: Event) => app.experiment.toggle(change, (e.target as HTMLInputElement).checked)}
+    />${change.text}</label
+  >`;
+  // A main rule that is off has its own checkbox, and is not counted or listed again.
+  const others = Object.fromEntries(
+    Object.entries(options).filter(
+      ([name, value]) =>
+        !MAIN_RULES.some(([main, removed]) => main === name && removed === value),
+    ),
+  );
+  const made = RULE_CHANGES.flatMap(([, all]) => all).filter((c) => c.isMade(others)).length;
+  return html`${mainRuleBoxes(app, settings)}
+    <details class="more-changes">
+      <summary>More changes to the rules${made ? ` (${made} made)` : ""}</summary>
+      <p class="quiet">You can combine these. Some are safe, and some fail only together.</p>
+      ${RULE_CHANGES.map(
+        ([topic, changes]) =>
+          html`<fieldset><legend>${topic}</legend>${changes.map(box)}</fieldset>`,
+      )}
+    </details>
+    ${repeat(unlistedChanges(others), (change) => change.text, box)}`;
+}
+
+function mainRuleBoxes(app: SettingsApp, settings: Settings): unknown[] {
   const options = listedOptions(app, settings.protocol);
-  const boxes = mainRules(settings.protocol).map(([name, value, rule]) => {
+  return mainRules(settings.protocol).map(([name, value, rule]) => {
     const option = options.find((o) => o.name === name);
     return option ? ruleBox(app, settings, option, value, rule) : nothing;
   });
-  const lists = options.map((o) => optionList(app, settings, o));
-  return html`${boxes}${variantList(app)}
-  ${boxes.length ? html`<details><summary>All options</summary>${lists}</details>` : lists}`;
 }
 
 /** A checkbox for a rule. It shows a dash if the option neither keeps nor removes the rule. */

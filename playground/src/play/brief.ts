@@ -47,7 +47,7 @@ export function instruction(play: Controller): TemplateResult {
 }
 
 function story({ run }: Controller): string {
-  const actions = retell(run.script.before(run.at).actions);
+  const actions = retell(run.script.before(run.at));
   return actions ? `In this shared run, somebody ${actions}.` : "Somebody shared this run.";
 }
 

@@ -13,9 +13,9 @@ export function openFinale(): void {
     <a class="path" href="#learn">
       <b>Take the course</b> Build Paxos one rule at a time, and see why each is needed.
     </a>
-    <a class="path" href="#workbench">
-      <b>Experiment with quorums</b> Must it be a majority? In the Workbench, choose four acceptors,
-      shrink the quorums, and press “Can this go wrong?”
+    <a class="path" href="#break">
+      <b>Break a rule</b> Is every rule needed, and must a quorum be a majority? Change one, and
+      press “Can this go wrong?”
     </a>
     <button class="path" aria-haspopup="dialog" @click=${openAbout}>
       <b>Run it for real</b> Start Synod on your own machines, or embed it in your program.

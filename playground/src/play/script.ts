@@ -42,6 +42,12 @@ export class Script {
     return { script: new Script(lines.filter((line) => !UNTIL.test(line))), end };
   }
 
+  /** The names of the servers that are not members at first. */
+  get spares(): string[] {
+    const [, ...names] = this.lines.find((line) => line.startsWith("spares "))?.split(" ") ?? [];
+    return names;
+  }
+
   /** Whether the text is too long for a scenario. */
   get overflows(): boolean {
     return this.text().length > MAX_LENGTH;

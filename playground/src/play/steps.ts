@@ -46,7 +46,7 @@ export const steps: Step[] = [
   {
     title: "Stop the leader",
     survives: "crash",
-    lesson: "Any three of the five servers are a majority, and a majority can carry on.",
+    lesson: "The other servers are still a majority, and a majority can carry on.",
     hint: hints.stopLeader,
   },
   {

@@ -7,7 +7,9 @@ import type { App } from "../app";
 import { broadcastAt } from "../model/broadcast";
 import { deviations, rulesTitle } from "../model/deviations";
 import { isFromSearch, VARIED_FAILURE_TITLE } from "../model/failure";
+import { lapseAt } from "../model/lapses";
 import { keyMoments, type Moment } from "../model/moments";
+import type { Narrator } from "../model/narration";
 import { expectedFailure, outcomeOf } from "../model/outcome";
 import { proseOf } from "../model/prose";
 import { isSingleValue, reasonInStep } from "../model/reasons";
@@ -48,10 +50,13 @@ export function correctHeading(app: App, written: Heading): Heading {
   return trustedHeading(written, app.store.state.library, text, control >= 0);
 }
 
+const mishapAt = (narrator: Narrator, i: number): string =>
+  lapseAt(narrator, i) || setbackAt(narrator, i);
+
 export function withReason(app: App, sentence: string, event: number): string {
   const reason = reasonInStep(app.run.narrator!, event);
   const { reading, staged } = app.store.state;
-  const setback = (reading || staged) && reasonInStep(app.run.narrator!, event, setbackAt);
+  const setback = (reading || staged) && reasonInStep(app.run.narrator!, event, mishapAt);
   if (setback && !reason) return setback;
   // On the page to read, one click sends a whole broadcast.
   if (!reason) return (reading && broadcastAt(app.run.narrator!, event)) || sentence;
@@ -127,7 +132,7 @@ function momentsOf(app: App): Moment[] {
   return latest.moments;
 }
 
-function gap(app: App, omitted: number): Part {
+function gap(app: App, omitted = 0): Part {
   if (!omitted) return nothing;
   const showMore = (): void => {
     latest!.limit += MORE_MOMENTS;
@@ -147,20 +152,26 @@ export function moments(app: App): Part {
     app.go(event + 1);
     revealPicture();
   };
+  const item = (moment: Moment) => html`${gap(app, moment.omitted)}
+    <li class=${moment.remedy ? "cause" : nothing}>
+      <button title="Go to this moment" aria-current=${moment === current ? "step" : nothing}
+        @click=${() => show(moment.event)}>${moment.text}</button>
+      ${remedy(app, moment)}
+    </li>`;
   return html`<section class="key-moments">
     <h2>What happens</h2>
-    <ol>
-      ${all.map(
-        ({
-          event,
-          text,
-          omitted,
-        }) => html`${gap(app, omitted)}<li><button title="Go to this moment"
-        aria-current=${event === current?.event ? "step" : nothing}
-        @click=${() => show(event)}>${text}</button></li>`,
-      )}
-    </ol>
+    <ol>${all.map(item)}</ol>
   </section>`;
+}
+
+function remedy(app: App, moment: Moment): Part {
+  if (!moment.remedy) return nothing;
+  // With several changes, the run might fail even if this one were undone.
+  const lead =
+    deviations(app.run.state.describe!).length > 1
+      ? "One of the missing rules matters here"
+      : "The missing rule would have prevented the failure here";
+  return html`<p class="remedy"><b>${lead}:</b> ${moment.remedy}</p>`;
 }
 
 /** Quotes the original's text on request, clearly apart from this run. */

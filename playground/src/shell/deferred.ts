@@ -7,7 +7,7 @@ import { Strip } from "../diagram/overview";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
-import { Game, type GameApp, game, nodeMoves } from "../learn/game";
+import { Game, type GameApp, game, nodeMoves, openLevel } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
 import { lessonPanels } from "../learn/lesson-panels";
 import { lessonSlide } from "../learn/lesson-slide";
@@ -164,6 +164,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     stepLesson: (by) => stepLesson(app, by),
     exercise: lazyExercise(app, cores),
     nodeMoves: (name) => nodeMoves(app, name),
+    openGame: () => openLevel(app),
     isGame: () => parseGame(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),
     runTools: () => runTools(app, cores),

@@ -1,12 +1,11 @@
-// The bar at the top of the page. It has the library button, the menus that choose among a
+// The bar at the top of the page. It has the menus that choose among a
 // scenario's runs and notations, and the buttons for sharing.
 
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import type { Screen } from "../state/screens";
 import { overlaid } from "../ui/drawer";
-import { icon } from "../ui/icons";
 import { iconButton, pageHeader } from "../ui/navigation";
-import { isFromLibrary } from "./heading";
 import { enterStage } from "./stage";
 
 /** On a phone, the menus go below the picture, because the header is full. */
@@ -17,8 +16,9 @@ export function header(app: App): TemplateResult {
   // A file can be too large for a link, and a live cluster shares its last minute instead.
   const hasLink = source === "text" || (source === "file" && app.store.state.link);
   return pageHeader({
-    screen: app.store.state.reading ? (app.deferred?.isNewRun() ? "new" : undefined) : app.screen,
-    left: html`${libraryButton(app)}${narrow.matches ? nothing : pickers(app)}`,
+    screen: screenOf(app),
+    library: source === "cluster" ? undefined : library(app),
+    left: html`${narrow.matches ? nothing : pickers(app)}`,
     right: html`${iconButton("stage", "Present", () => enterStage(app), "P")}
       ${iconButton("help", "Keyboard and mouse", () => app.deferred?.openHelp(), "?")}`,
     toggleTheme: app.toggleTheme,
@@ -27,20 +27,19 @@ export function header(app: App): TemplateResult {
   });
 }
 
-function libraryButton(app: App): TemplateResult | typeof nothing {
-  const { drawer, docked, reading } = app.store.state;
-  if (reading && !isFromLibrary(app)) return nothing;
-  const toggle = (): void =>
-    overlaid() ? app.openDrawer(!drawer) : app.store.set({ docked: !docked });
-  return html`<button
-    class="ghost library-button"
-    aria-label="Library"
-    aria-expanded=${overlaid() ? drawer : docked}
-    title="Scenarios, lessons and your own runs"
-    @click=${toggle}
-  >
-    ${icon("menu")}<span>Library</span>
-  </button>`;
+function screenOf(app: App): Screen | undefined {
+  const { reading, showsSettings, writing } = app.store.state;
+  if (reading && app.deferred?.isNewRun()) return showsSettings ? "break" : "new";
+  if (app.run.state.source === "cluster") return "cluster";
+  return app.lessons.here || writing || app.deferred?.isGame() ? "learn" : undefined;
+}
+
+function library(app: App): { isOpen: boolean; toggle(): void } {
+  const { drawer, docked } = app.store.state;
+  return {
+    isOpen: overlaid() ? drawer : docked,
+    toggle: () => (overlaid() ? app.openDrawer(!drawer) : app.store.set({ docked: !docked })),
+  };
 }
 
 /**

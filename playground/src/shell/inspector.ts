@@ -11,7 +11,7 @@ import { eventsOfValue, focusSection, follow } from "../panels/causes";
 import { questionLine } from "../panels/explore";
 import { faults, isolationItems, linkItems } from "../panels/faults";
 import { failures, successes } from "../panels/properties";
-import { searches } from "../panels/search-results";
+import { searches } from "../panels/search-figures";
 import { asksAboutSettings, type SettingsApp } from "../panels/settings-form";
 import { nodeStates } from "../panels/state-tables";
 import { actOnMessage } from "./moves";

@@ -6,7 +6,7 @@ import { guard } from "lit-html/directives/guard.js";
 import { newButton } from "../editor/templates";
 import { openLevel } from "../learn/game";
 import { find, type Item, isLesson, type Results, snippet } from "../learn/library-search";
-import { pathList } from "../learn/paths";
+import { pathList } from "../learn/path-list";
 import { isListed } from "../state/catalog";
 import { places } from "../state/course";
 import type { Entry } from "../state/store";
@@ -24,6 +24,9 @@ export function library(app: LoadedApp): TemplateResult {
     documentFilter(app),
     scenarios(app, search(app)),
   ]);
+  const game = html`<button class="entry challenge" @click=${() => openGame(app)}>
+    <b>Break it</b><span>A game: twelve wrong rules, and Paxos</span>
+  </button>`;
   return html`<div class="find">
       <input
         type="search"
@@ -43,15 +46,8 @@ export function library(app: LoadedApp): TemplateResult {
       </button>
     </div>
     ${searching ? nothing : myRuns(app)}
-    ${searching ? nothing : pathList(app)}
-    ${
-      searching
-        ? nothing
-        : html`<button class="entry challenge" @click=${() => openGame(app)}>
-            <b>Break it</b><span>A game: twelve wrong rules, and Paxos</span>
-          </button>`
-    }
-    <nav aria-label="Scenarios">${list}</nav>`;
+    <nav aria-label="Scenarios">${list}</nav>
+    ${searching ? nothing : [game, pathList(app)]}`;
 }
 
 /**

@@ -22,9 +22,13 @@ export function isOpenEnded(app: App): boolean {
   return app.store.state.reading && describe?.schedule === "by-hand" && !claims;
 }
 
-/** Whether the visitor has begun such a run, or has changed it. */
+/** Whether the visitor has begun such a run, has changed it, or has chosen to continue it. */
 export function isOwnRun(app: App): boolean {
-  return isOpenEnded(app) && (isNewRun(app) || app.run.state.branch > 0);
+  const { run } = app;
+  // Without a step, a shared run has nothing to read.
+  const isEmpty = run.isSettled && run.state.trace.count === 0;
+  const isContinued = app.store.state.continued === run.originalText;
+  return isOpenEnded(app) && (isNewRun(app) || run.state.branch > 0 || isEmpty || isContinued);
 }
 
 /** Whether the visitor is at the end of such a run. As in the game, a click then delivers. */

@@ -2,10 +2,8 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { Flag } from "../engine/core.gen";
-import type { Arrow } from "../engine/layout";
 import { lastLine } from "../model/add-node";
-import { FAILURE_TITLE } from "../model/failure";
+import { type Group, type Message, waitingGroups } from "../model/deliveries";
 import { condition } from "../model/navigation";
 import { listOf } from "../model/reasons";
 import { hasSlowDisks, unsyncedNodes } from "../model/slow-disks";
@@ -16,54 +14,71 @@ import { addStep, deliver, enqueue, isBuilding, isOpenEnded, isOwnRun } from "./
 import { requestVerb, suggestedValue } from "./run-forms";
 import { stepsSoFar } from "./take-over";
 
-/** The buttons of older broadcasts are folded. */
-const MAX_BROADCASTS = 4;
+/** Once this many groups of messages are listed, those of older proposals are folded. */
+const MAX_GROUPS = 4;
 
 export const CONTINUED_TITLE = "A library scenario, continued by hand";
 
+/**
+ * Renders the buttons. No click may move the button that was clicked, or its neighbors. The
+ * buttons that are always there therefore come first, and those that are used up are disabled.
+ */
 export function nextMoves(app: App): TemplateResult {
+  if (!isBuilding(app)) return invitation(app);
+  const { shown, folded } = groupsOf(app);
+  // The newest message continues the story, so its button stands out.
+  const newest = Math.max(...shown.map(({ waiting }) => waiting.at(-1)!.send));
+  const buttons = (group: Group) =>
+    deliveryButtons(app, group, group.waiting.at(-1)!.send === newest);
+  const older = html`<details class="older">
+    <summary>Older messages in flight (${folded.flatMap((g) => g.waiting).length})</summary>
+    <div class="next-moves">${folded.map(buttons)}</div>
+  </details>`;
+  return html`<div class="next-moves" role="group" aria-label="Next steps">
+      ${proposalButtons(app, !shown.length)} ${syncButtons(app)} ${shown.map(buttons)}
+    </div>
+    ${folded.length ? older : nothing}
+    ${
+      shown.length
+        ? invitation(app)
+        : hint("Click a proposer to choose its value, or any node to crash or restart it.")
+    }`;
+}
+
+/** Says what a click in the picture does. */
+export function invitation(app: App): TemplateResult {
   const list = (name: string) =>
     html`<button class="jump" aria-haspopup="menu"
       @click=${() => openMessageList(app)}>${name}</button>`;
-  const hint = (content: unknown) =>
-    html`<p class="invitation">${icon("hand")}<span>${content}</span></p>`;
-  if (!isBuilding(app))
-    return hint(html`Click a message to deliver, delay or drop it, or a node to crash it.
-      ${list("List the messages")}`);
-  const groups = broadcasts(app);
-  return html`<div class="next-moves" role="group" aria-label="Next steps">
-      ${groups.slice(0, MAX_BROADCASTS).map((group) => deliveryButton(app, group))}
-      ${syncButtons(app)} ${proposalButtons(app)}
-    </div>
-    ${olderMessages(app, groups.slice(MAX_BROADCASTS))}
-    ${hint(
-      groups.length
-        ? html`Click a message to deliver only that one, or a node to crash or restart it.
-        ${list("Delay or drop a message")}`
-        : "Click a proposer to choose its value, or any node to crash or restart it.",
-    )}`;
+  if (isBuilding(app))
+    return hint(html`Click a message to deliver only that one, or a node to crash or restart it.
+      ${list("Delay or drop a message")}`);
+  return hint(html`Click a message to deliver, delay or drop it, or a node to crash it.
+    ${list("List the messages")}`);
 }
 
-function olderMessages(app: App, groups: Arrow[][]): TemplateResult | typeof nothing {
-  if (!groups.length) return nothing;
-  return html`<details class="older">
-    <summary>Older messages in flight (${groups.flat().length})</summary>
-    <div class="next-moves">${groups.map((group) => deliveryButton(app, group))}</div>
-  </details>`;
+function hint(content: unknown): TemplateResult {
+  return html`<p class="invitation">${icon("hand")}<span>${content}</span></p>`;
+}
+
+/** Whether the run on screen is the visitor's to build, rather than somebody else's to read. */
+export function isContinued(app: SettingsApp): boolean {
+  // A continued library scenario opens as another run, which has no changes yet.
+  const isTakenOver =
+    app.run.state.describe?.title === CONTINUED_TITLE && app.counterexamples.askedFrom;
+  return isOwnRun(app) || Boolean(isTakenOver && isOpenEnded(app));
 }
 
 /** The buttons with which a visitor goes from watching a run to building it. */
 export function resumeButtons(app: SettingsApp): TemplateResult | typeof nothing {
-  const { trace, describe } = app.run.state;
-  // A counterexample has its account first, so even at its end the Deliver buttons are far down.
-  const isWatching = !isBuilding(app) || describe?.title === FAILURE_TITLE;
-  if (!isWatching || !canTakeOver(app)) return nothing;
+  const { trace } = app.run.state;
+  if ((isContinued(app) && isBuilding(app)) || !canTakeOver(app)) return nothing;
   const toEnd = html`<button class="act"
     @click=${() => app.go(trace.count)}>Continue from the end</button>`;
   return html`<div class="resume">
-    <button class="act" title="Drop the later steps, and deliver the messages yourself"
+    <button class="act next" title="Drop the later steps, and deliver the messages yourself"
       @click=${() => takeOver(app)}>Continue from here</button>
-    ${isOwnRun(app) ? toEnd : nothing}
+    ${isContinued(app) ? toEnd : nothing}
   </div>`;
 }
 
@@ -81,6 +96,8 @@ function takeOver(app: SettingsApp): void {
     const { state } = app.run;
     const title = isOpenEnded(app) ? "" : CONTINUED_TITLE;
     const text = await stepsSoFar(state, app.core, title);
+    // At the end of a run there is nothing to drop, so the text alone does not show the takeover.
+    app.store.set({ continued: app.run.originalText });
     // Undo could not return to a `case` section, so the library's scenario gets a history entry.
     if (title) app.counterexamples.open(text, { at: Number.MAX_SAFE_INTEGER });
     else
@@ -91,80 +108,83 @@ function takeOver(app: SettingsApp): void {
   });
 }
 
-/** Groups the messages in flight into broadcasts and the replies to them, the newest first. */
-function broadcasts(app: App): Arrow[][] {
+function groupsOf(app: App): { shown: Group[]; folded: Group[] } {
   const { layout, trace } = app.run.state;
-  const groups = new Map<string, Arrow[]>();
-  for (let i = 0; layout && i < layout.arrowCount; i++) {
-    const arrow = layout.arrow(i);
-    if (arrow.end >= 0 || condition(trace, trace.count, arrow.to) !== "up") continue;
-    const { send, flags } = arrow;
-    const key = [
-      trace.type(send),
-      trace.ballot(send),
-      trace.slot(send),
-      flags & (Flag.Held | Flag.Copy),
-    ].join();
-    groups.set(key, [...(groups.get(key) ?? []), arrow]);
-  }
-  const isHeld = (group: Arrow[]) => group[0]!.flags & Flag.Held;
-  return [...groups.values()].reverse().sort((a, b) => isHeld(a) - isHeld(b));
+  const arrows = Array.from({ length: layout?.arrowCount ?? 0 }, (_, i) => layout!.arrow(i));
+  const shown: Group[] = [];
+  const folded: Group[] = [];
+  // The groups of one proposal stay together, or a click could send its result into the fold.
+  for (const groups of waitingGroups(trace, arrows))
+    (shown.length < MAX_GROUPS ? shown : folded).push(...groups);
+  return { shown, folded };
 }
 
-function deliveryButton(app: App, group: Arrow[]): TemplateResult {
+function deliveryButtons(app: App, group: Group, isNext: boolean): TemplateResult {
   const narrator = app.run.narrator!;
-  const labels = new Set(group.map((a) => narrator.label(a.send)));
-  const [first = ""] = labels;
-  const names = (end: "from" | "to") => listOf(new Set(group.map((a) => narrator.node(a[end]))));
-  const messages = group.map((a) => narrator.trace.message(a.send));
-  return html`<button class="act delivery" @click=${() => deliver(app, messages)}>
-    Deliver ${group[0]!.flags & Flag.Held ? "the delayed" : ""}
-    <b>${labels.size > 1 ? first.replace(/\(.*/, "") : first}</b>
-    from ${names("from")} to ${names("to")}
-  </button>
-  ${group.length > 1 ? singleDeliveries(app, group) : nothing}`;
+  const { all, waiting } = group;
+  const labelsOf = (messages: Message[]) => [
+    ...new Set(messages.map((m) => narrator.label(m.send))),
+  ];
+  const caption = (label: string, messages: Message[]) => {
+    const names = (end: End) => listOf(nodesAt(messages, end).map((n) => narrator.node(n)));
+    return html`Deliver ${group.isDelayed ? "the delayed" : ""} <b>${label}</b>
+      from ${names("from")} to ${names("to")}`;
+  };
+  const [first = "", ...others] = labelsOf(waiting);
+  const [longest = ""] = labelsOf(all).sort((a, b) => b.length - a.length);
+  // A duplicate has the number of its original, and stays for a second click.
+  const ids = [...new Set(waiting.map((m) => narrator.trace.message(m.send)))];
+  // The invisible caption keeps the button's height while the visible one gets shorter.
+  return html`<button class="act delivery ${isNext ? "next" : ""}" @click=${() => deliver(app, ids)}>
+      <span>${caption(others.length ? first.replace(/\(.*/, "") : first, waiting)}</span>
+      <span class="spacer">${caption(longest, all)}</span>
+    </button>
+    ${singleDeliveries(app, group)}`;
+}
+
+type End = "from" | "to";
+
+/** Returns the senders or the receivers of some messages, in the order of the picture. */
+function nodesAt(messages: Message[], end: End): number[] {
+  return [...new Set(messages.map((m) => m[end]))].sort((a, b) => a - b);
 }
 
 /** In a crowded picture, it is hard to see which of several equal messages belongs to a node. */
-function singleDeliveries(app: App, group: Arrow[]): TemplateResult {
+function singleDeliveries(app: App, { all, waiting }: Group): TemplateResult | typeof nothing {
   const narrator = app.run.narrator!;
   const ends = (["from", "to"] as const).filter((end) =>
-    group.some((a) => a[end] !== group[0]![end]),
+    all.some((m) => m[end] !== all[0]![end]),
   );
   const [end] = ends;
-  if (!end || ends.length > 1) return html``;
-  return html`<p class="singles">or only ${end}
-    ${group.map(
-      (
-        a,
-      ) => html`<button aria-label="Only ${end} ${narrator.node(a[end])}: ${narrator.label(a.send)}"
-        @click=${() => deliver(app, [narrator.trace.message(a.send)])}
-        >${narrator.node(a[end])}</button>`,
-    )}
-  </p>`;
+  if (!end || ends.length > 1) return nothing;
+  const buttons = nodesAt(all, end).map((node) => {
+    const isOwn = (m: Message) => m[end] === node;
+    const next = waiting.find(isOwn);
+    const name = narrator.node(node);
+    const label = `Only ${end} ${name}: ${narrator.label((next ?? all.find(isOwn)!).send)}`;
+    return chip(name, label, next && (() => deliver(app, [narrator.trace.message(next.send)])));
+  });
+  return html`<p class="singles">or only ${end} ${buttons}</p>`;
 }
 
-function proposalButtons(app: App): unknown[] {
+/** Renders a small button. Without an action it looks disabled, but can keep the focus. */
+function chip(name: string, label: string, act: (() => void) | undefined): TemplateResult {
+  return html`<button aria-label=${label} aria-disabled=${!act} @click=${act}>${name}</button>`;
+}
+
+function proposalButtons(app: App, isNext: boolean): TemplateResult[] {
   const { describe, trace } = app.run.state;
-  return describe!.nodes.map(({ name }, n) => {
-    if (requestVerb(describe!, n) !== "proposes" || condition(trace, trace.count, n) !== "up")
-      return nothing;
-    const step = `${name} proposes ${suggestedValue(app, n)}`;
-    return html`<button class="act" @click=${() => takeStep(app, step)}>${step}</button>`;
+  const proposers = [...describe!.nodes.keys()].filter(
+    (n) => requestVerb(describe!, n) === "proposes" && condition(trace, trace.count, n) === "up",
+  );
+  return proposers.map((n, i) => {
+    const step = `${describe!.nodes[n]!.name} proposes ${suggestedValue(app, n)}`;
+    return html`<button class="act ${isNext && i === 0 ? "next" : ""}"
+      @click=${() => propose(app, step)}>${step}</button>`;
   });
 }
 
-function syncButtons(app: App): TemplateResult[] {
-  const { describe, trace, text } = app.run.state;
-  if (!hasSlowDisks(text)) return [];
-  return unsyncedNodes(trace).map((n) => {
-    const { name } = describe!.nodes[n]!;
-    return html`<button class="act sync" title="Make its writes survive a crash"
-      @click=${() => takeStep(app, `sync ${name}`)}>Sync ${name}'s disk</button>`;
-  });
-}
-
-function takeStep(app: App, step: string): void {
+function propose(app: App, step: string): void {
   addStep(app, step);
   // The keyboard continues with the new broadcast, so that Enter alone completes the ballot.
   enqueue(app, async () => {
@@ -173,4 +193,16 @@ function takeStep(app: App, step: string): void {
       .querySelector<HTMLElement>(".next-moves:focus-within .delivery")
       ?.focus({ preventScroll: true });
   });
+}
+
+function syncButtons(app: App): TemplateResult | typeof nothing {
+  const { describe, trace, text } = app.run.state;
+  if (!hasSlowDisks(text)) return nothing;
+  const unsynced = unsyncedNodes(trace);
+  const buttons = describe!.nodes.map(({ name }, n) => {
+    const sync = () => addStep(app, `sync ${name}`);
+    return chip(name, `Sync ${name}'s disk`, unsynced.includes(n) ? sync : undefined);
+  });
+  return html`<p class="singles syncs" title="Only a synced write survives a crash">
+    Sync the disk of ${buttons}</p>`;
 }

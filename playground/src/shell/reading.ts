@@ -18,8 +18,8 @@ import { codeLabel } from "./code-label";
 import { cases, narrow } from "./header";
 import { ballotPanel, looksLikeLesson } from "./lesson-look";
 import { openMessageList } from "./menu";
-import { enqueue, isActing, isNewRun, isOpenEnded, isOwnRun } from "./moves";
-import { CONTINUED_TITLE, nextMoves, resumeButtons } from "./next-moves";
+import { enqueue, isActing, isBuilding, isNewRun } from "./moves";
+import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
 import { askForHeading } from "./run-forms";
 import { runSettings } from "./run-settings";
 
@@ -32,8 +32,8 @@ export function readingPage(app: SettingsApp): TemplateResult {
   const { open, trace, branch } = app.run.state;
   const { title, about } = app.heading;
   const isNew = isNewRun(app) && !isSearchAlone(app);
-  // Someone who builds a run needs its buttons first, whereas a recipient needs the account.
-  const movesFirst = isOwnRun(app) || (isOpenEnded(app) && title === CONTINUED_TITLE);
+  // Someone who builds a run needs its buttons, whereas a recipient needs the account.
+  const movesFirst = isContinued(app);
   const untitled = defaultHeading(app, isNew);
   const lead = about || (title && !isNew ? "" : untitled.about);
   // A counterexample begins with its cause.
@@ -42,7 +42,8 @@ export function readingPage(app: SettingsApp): TemplateResult {
   const settled = (part: (app: SettingsApp) => unknown) =>
     app.run.isSettled ? part(app) : noChange;
   const derived = (part: (app: App) => unknown) => settled(() => oncePerRun(app, part));
-  const moves = isSearchAlone(app) ? nothing : settled(nextMoves);
+  const moves = isSearchAlone(app) ? nothing : settled(movesFirst ? nextMoves : invitation);
+  const resume = settled(resumeButtons);
   const isOwn = movesFirst || (branch > 0 && !open);
   const describe = html`<button class="jump" @click=${() => askForHeading(app)}>
     ${title ? "Change the title" : "Add a title"}</button>`;
@@ -61,11 +62,10 @@ export function readingPage(app: SettingsApp): TemplateResult {
       ${selection(app)} ${derived(changes)} ${runSettings(app)}
     </div>
     <div class="afterword" aria-busy=${isActing()}>
-      ${settled(resumeButtons)}
-      ${movesFirst ? html`<div class="own-moves" ${ref(revealMoves)}>${moves}</div>` : nothing}
+      ${movesFirst ? html`<div class="own-moves" ${ref(revealMoves)}>${resume}${moves}</div>` : nothing}
       <div role="status">${derived(ending)}</div>
       ${searchLine(app)} ${cases(app)} ${rulesFirst ? nothing : derived(rules)}
-      ${narrow.matches && trace.count ? ballotPanel(app) : nothing} ${settled(moments)}
+      ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? ballotPanel(app) : nothing}
       ${derived(aboutOriginal)} ${movesFirst ? nothing : moves} ${trySettings(app)}
       <button class="act" @click=${() => openWorkbench(app)}>Open in the workbench</button>
       ${notation(app)}
@@ -75,7 +75,7 @@ export function readingPage(app: SettingsApp): TemplateResult {
     ${history(app)}`;
 }
 
-/** After a recipient's first move, the buttons go from the end of the account to its beginning. */
+/** After a recipient's first move, the buttons appear above the account. */
 function revealMoves(moves: Element | undefined): void {
   scrollToTop(moves); // two elements cannot share one `ref` callback
 }
@@ -143,7 +143,12 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
   if (isNewRun(app))
     return [branch ? "Reset all" : "Start again", branch > 0, () => session.undoAll()];
   // A recipient first returns to the run that was sent, and from there to its original.
-  if (branch > 0) return ["Back to the original", true, () => session.undoAll()];
+  const asReceived = (): Promise<void> => {
+    app.store.set({ continued: undefined });
+    return session.undoAll();
+  };
+  const isContinuing = app.store.state.continued === app.run.originalText;
+  if (branch > 0 || isContinuing) return ["Back to the original", true, asReceived];
   const { address = "", isLesson } = app.heading.original ?? {};
   const open = () => location.assign(address + (chosen ? `&case=${chosen}` : ""));
   return [isLesson && address ? "Open the lesson" : "Back to the original", address !== "", open];
@@ -190,16 +195,20 @@ export function leaveButton(app: CompareApp): TemplateResult | typeof nothing {
     @click=${leave}>Leave the workbench</button>`;
 }
 
-/** Says which messages to fade. Someone who builds a run needs to see those left to deliver. */
-export function fading(app: App): Fading | undefined {
+/** Says which messages to fade. Only someone who builds a run needs those left to deliver. */
+export function fading(app: SettingsApp): Fading | undefined {
   const { source, describe, verdict, searching } = app.run.state;
   // Until the run has ended, any message may still arrive.
   if (source !== "text" || !(verdict ?? searching)) return undefined;
-  const isWatched = describe?.title === FAILURE_TITLE;
-  if (isOpenEnded(app) && !isWatched)
-    return { undelivered: false, crowd: narrow.matches ? 8 : 14 };
-  if (app.store.state.reading || isWatched)
-    return { undelivered: true, crowd: narrow.matches ? 5 : 10, keeps: resultsOfActions(app) };
+  if (isContinued(app)) return { undelivered: false, crowd: narrow.matches ? 8 : 14 };
+  if (app.store.state.reading || describe?.title === FAILURE_TITLE)
+    return {
+      undelivered: true,
+      // At the end of a shared run, even the last message is only left over.
+      latest: isBuilding(app),
+      crowd: narrow.matches ? 5 : 10,
+      keeps: resultsOfActions(app),
+    };
   if (app.lessons.here || app.deferred?.isGame()) return undefined;
   return { undelivered: false, crowd: 20 };
 }

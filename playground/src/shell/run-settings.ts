@@ -2,10 +2,11 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
+import { ref } from "lit-html/directives/ref.js";
 import { answerBesideRun } from "../panels/settings-answer";
 import {
   proposerStepper,
-  ruleMenu,
+  ruleList,
   type SettingsApp,
   sizeSteppers,
 } from "../panels/settings-form";
@@ -18,12 +19,11 @@ export function runSettings(app: SettingsApp): TemplateResult | typeof nothing {
   const toggle = (e: Event): void => {
     e.preventDefault();
     experiment.unfolded = !experiment.unfolded;
-    app.store.changed();
     const summary = (e.currentTarget as Element).parentElement!.querySelector("summary")!;
     if (!experiment.unfolded) summary.focus(); // which also scrolls back to the run
   };
   return html`<details class="run-settings" .open=${live(experiment.unfolded)}>
-    <summary @click=${toggle}>Settings: nodes, quorums, rules and search</summary>
+    <summary @click=${toggle}>Break a rule, or change the cluster</summary>
     ${experiment.unfolded ? form(app) : nothing}
     <button class="jump" @click=${toggle}>Hide the settings</button>
   </details>`;
@@ -38,9 +38,13 @@ function form(app: SettingsApp): TemplateResult {
     // The answer appears below the button, which can be at the bottom of the screen.
     app.experiment.withSettings(() => requestAnimationFrame(() => revealAnswer(button)));
   };
-  return html`<fieldset class="setup" aria-label="Settings" aria-busy=${app.experiment.waiting > 0}>
+  return html`<fieldset class="setup" aria-label="Settings" aria-busy=${app.experiment.waiting > 0}
+    ${ref(revealFold)}>
+      <div class="rule-list" role="group" aria-label="Rules">
+        <p class="quiet">Turn a rule off, and ask if it can go wrong.</p>
+        ${ruleList(app, settings)}
+      </div>
       ${proposerStepper(app)} ${sizeSteppers(app, settings.sizes!)}
-      <div class="rule-list" role="group" aria-label="Rules">${ruleMenu(app, settings)}</div>
     </fieldset>
     <p class="which-code" role="status">${
       settings.protocol === "paxos"
@@ -49,11 +53,18 @@ function form(app: SettingsApp): TemplateResult {
     }</p>
     <p class="asks">
       <button class="act ask" @click=${ask}>Can this go wrong?</button>
-      <span class="quiet">It searches these settings, not this run.</span>
+      <span class="quiet">It searches other runs with these settings.</span>
     </p>
     ${inquiry ? answerBesideRun(app, inquiry) : nothing}`;
 }
 
 function revealAnswer(button: Element): void {
   button.closest("details")?.querySelector(".answer")?.scrollIntoView({ block: "nearest" });
+}
+
+/** The header's link also unfolds the form, which may have scrolled out of sight. */
+function revealFold(added: Element | undefined): void {
+  queueMicrotask(() =>
+    added?.closest("details")?.firstElementChild?.scrollIntoView({ block: "nearest" }),
+  );
 }

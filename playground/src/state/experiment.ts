@@ -4,6 +4,7 @@
 import type { Fault, OptionTable } from "../engine/abi";
 import type { Cores } from "../engine/cores";
 import { findingOf, isFromSearch } from "../model/failure";
+import type { RuleChange } from "../model/rule-changes";
 import { withActionsInPlace } from "../model/script-edits";
 import {
   acceptorsOf,
@@ -64,8 +65,6 @@ export class Experiment {
   waiting = 0;
   /** Whether the menu of rules is open. */
   showsRules = false;
-  /** Whether the form is unfolded on the page to read. */
-  unfolded = false;
   /** Changes are applied one at a time, so that two quick clicks both count. */
   private queue: Promise<void>;
   private read: (Shown & { settings: Settings; isSearch: boolean }) | undefined;
@@ -82,6 +81,14 @@ export class Experiment {
       },
       () => undefined, // the session reports a core that has failed
     );
+  }
+
+  /** Whether the form is unfolded on the page to read. The address `#break` also sets it. */
+  get unfolded(): boolean {
+    return this.store.state.showsSettings;
+  }
+  set unfolded(showsSettings: boolean) {
+    this.store.set({ showsSettings });
   }
 
   /** The scenario on screen, or undefined if it cannot be parsed. */
@@ -136,6 +143,14 @@ export class Experiment {
     this.change((shown) => ({
       text: withOptions(shown, changes, this.table),
       name: `${option}=${value}`,
+    }));
+  }
+
+  /** Makes or undoes one of the changes that the page to read lists. */
+  toggle(change: RuleChange, made: boolean): void {
+    this.change((shown, { options }) => ({
+      text: withOptions(shown, change.toggled(options, made), this.table),
+      name: "other rules",
     }));
   }
 

@@ -5,6 +5,7 @@ import type { Exploration, LayoutOptions } from "../engine/abi";
 import type { Core } from "../engine/core";
 import { Kind } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
+import { statesOf } from "../engine/verdict";
 import type { Trace } from "../model/trace";
 import type { Session } from "./session";
 import type { Store } from "./store";
@@ -115,8 +116,8 @@ export class Question {
 
   private explore(text: string, progress: { states: number }): Promise<Exploration | string> {
     this.core?.close();
-    const { core, result } = startSearch(this.cores, text, this.limit, (states) => {
-      progress.states = states;
+    const { core, result } = startSearch(this.cores, text, this.limit, (x) => {
+      progress.states = statesOf(x);
       this.store.changed();
     });
     this.core = core;
@@ -141,13 +142,15 @@ function firstViolation(trace: Trace): Answer | undefined {
 
 /**
  * Starts a search of at most `states` states in a new core, which the caller must close. If the
- * search fails, its result is an error message. A limit of 0 selects that of any `explore` line.
+ * search fails, its result is an error message. A limit of 0 selects that of any `explore` line,
+ * and a slow full search is then stopped unless `patient` is set.
  */
 export function startSearch(
   cores: Cores,
   text: string,
   states: number,
-  onProgress?: (states: number) => void,
+  onProgress?: (progress: Exploration) => void,
+  patient = false,
 ): { core: Core; result: Promise<Exploration | string> } {
   let finish: (result: Exploration | string) => void;
   const result = new Promise<Exploration | string>((resolve) => (finish = resolve));
@@ -155,10 +158,10 @@ export function startSearch(
     if (s.stream === "ended") finish(s.verdict.explorations[0]!);
     else if (s.stream === "failed") finish(s.errors[0]?.text ?? "");
     else if (s.stream === "broken") finish(s.problem);
-    else if (s.stream === "searching") onProgress?.(s.searching.explorations[0]?.states ?? 0);
+    else if (s.stream === "searching") onProgress?.(s.searching.explorations[0]!);
   });
   const which = { text, case: 0, run: 0, control: -1, states };
-  void core.open(which, ANY_LAYOUT, false).then(({ errors }) => {
+  void core.open(which, ANY_LAYOUT, patient).then(({ errors }) => {
     if (errors.length) finish(errors[0]!.text);
   });
   return { core, result };

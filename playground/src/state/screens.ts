@@ -1,7 +1,8 @@
 // The URL decides which screen the page shows. Learn and Workbench share their state. Play shares
 // none with them, so the page reloads when it enters or leaves Play.
 
-export type Screen = "play" | "learn" | "new" | "workbench" | "cluster";
+/** The screens that the header links to. "break" is New run with its settings unfolded. */
+export type Screen = "play" | "learn" | "new" | "break" | "cluster";
 
 export const PLAY = "play";
 

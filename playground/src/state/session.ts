@@ -512,9 +512,10 @@ export class Session {
         if (!this.incoming) this.land(false);
         return;
       }
-      case "layout":
-        this.show(new Layout(s.arrays, s.figures, s.shape));
-        return;
+      case "layout": {
+        const { describe } = this.incoming ?? run.state;
+        return this.show(new Layout(s.arrays, s.figures, s.shape, describe?.nodes));
+      }
       case "searching":
         run.set({ searching: s.searching });
         if (s.describe) run.set({ describe: s.describe });

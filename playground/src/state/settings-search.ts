@@ -12,7 +12,7 @@ import type { Store } from "./store";
 /** A search of some settings. `result` is undefined while it runs, and a string after an error. */
 export interface Inquiry {
   scenario: string;
-  states: number;
+  progress?: Exploration;
   stopped?: boolean;
   result?: Exploration | string;
 }
@@ -41,8 +41,9 @@ export class SettingsSearch {
     return applies ? this.latest : undefined;
   }
 
-  ask(): void {
-    this.experiment.withSettings((settings) => void this.search(settings));
+  /** Starts the search. A slow full search runs to its end only if `patient` is set. */
+  ask(patient = false): void {
+    this.experiment.withSettings((settings) => void this.search(settings, patient));
   }
 
   stop(): void {
@@ -50,13 +51,14 @@ export class SettingsSearch {
     this.close();
   }
 
-  private async search(settings: Settings): Promise<void> {
+  private async search(settings: Settings, patient: boolean): Promise<void> {
     this.close();
-    const inquiry: Inquiry = { scenario: searchScenario(settings), states: 0 };
-    const { core, result } = startSearch(this.cores, inquiry.scenario, 0, (states) => {
-      inquiry.states = states;
+    const inquiry: Inquiry = { scenario: searchScenario(settings) };
+    const onProgress = (progress: Exploration): void => {
+      inquiry.progress = progress;
       this.store.changed();
-    });
+    };
+    const { core, result } = startSearch(this.cores, inquiry.scenario, 0, onProgress, patient);
     [this.latest, this.core] = [inquiry, core];
     inquiry.result = await result;
     if (this.core === core) this.close();

@@ -67,6 +67,10 @@ export interface State {
   showsPanels: boolean;
   /** Whether a shared scenario is shown as a page to read. See shell/reading.ts. */
   reading: boolean;
+  /** Whether that page shows the form of settings. */
+  showsSettings: boolean;
+  /** The shared scenario that its recipient has chosen to continue by hand. */
+  continued: string | undefined;
   /** Whether the lesson editor is open. */
   writing: boolean;
   /** Why the lesson in that editor cannot be shared, or "". */
@@ -115,6 +119,8 @@ const initial = (): State => ({
   paths: [],
   showsPanels: false,
   reading: false,
+  showsSettings: false,
+  continued: undefined,
   writing: false,
   unshareable: "",
   link: "",

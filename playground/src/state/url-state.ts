@@ -43,7 +43,7 @@ const WRITE = "#write";
 /** The start of a link that holds a teacher's lesson. Mail software may have escaped it. */
 const LESSON = /^#l(?==|%3D)/i;
 /** The start of a full or short link to a scenario. */
-const SCENARIO = /^#(new$|s=|[a-z]{1,2}-?\d)/i;
+const SCENARIO = /^#((new|break|library)$|s=|[a-z]{1,2}-?\d)/i;
 const QUIET_MS = 200;
 /**
  * Safari rejects more than 100 URL changes in 30 seconds. Changes are therefore at least
@@ -58,6 +58,10 @@ const FIRST_SCENARIO = "T-08";
 const DIGITS = 8;
 
 const NEW = "#new";
+/** New run, with its settings unfolded. */
+const BREAK = "#break";
+/** The first scenario as a page to read, with the library open. */
+const LIBRARY = "#library";
 /** The run that "New run" opens. Nothing happens in it until the visitor acts. */
 export const EMPTY_RUN = `protocol paxos
 proposers P1 P2
@@ -141,11 +145,22 @@ export class Address {
     const asked = location.hash;
     const unwritten = takeUnwritten(asked);
     const writing = asked.split(".")[0] === WRITE;
-    const wasEditing = history.state === EDITING && asked !== NEW;
-    // From the page to read, the navigation leads to the same run in the Workbench.
+    const isNamed = [NEW, BREAK, LIBRARY].includes(asked);
+    const wasEditing = history.state === EDITING && !isNamed;
+    if (isNamed) this.store.set({ showsSettings: asked === BREAK, drawer: asked === LIBRARY });
+    // Someone who has built a run wants to break a rule in that run.
+    if (
+      asked === BREAK &&
+      this.store.state.reading &&
+      this.store.run.originalText === EMPTY_RUN
+    ) {
+      this.lastState = []; // so that the run's address is written again
+      return;
+    }
+    // From the page to read, this address leads to the same run in the Workbench.
     if (asked === "#workbench" && this.store.state.reading)
       return this.store.set({ reading: false });
-    this.store.set({ writing });
+    this.store.set({ writing, continued: undefined });
     // Between two shared scenarios, the Workbench must not flash up.
     if (!SCENARIO.test(asked)) this.store.set({ reading: false });
     if (asked.startsWith("#t=")) return await this.openTrace(asked);
@@ -271,8 +286,8 @@ export class Address {
 
   /** Decodes a fragment that names a library scenario or contains a whole scenario. */
   private async read(fragment: string): Promise<Link> {
-    if (fragment === NEW) return { text: EMPTY_RUN };
-    const named = readShortLink(fragment);
+    if (fragment === NEW || fragment === BREAK) return { text: EMPTY_RUN };
+    const named = readShortLink(fragment === LIBRARY ? `#${FIRST_SCENARIO}` : fragment);
     if (!named) return decode(await this.repaired(fragment));
     const { library } = this.store.state;
     const entry = library.find((e) => plainId(e.id) === plainId(named.id));

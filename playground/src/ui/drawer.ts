@@ -8,6 +8,8 @@ export function overlaid(): boolean {
 /** Moves the focus into the library when it covers the page, and back when it closes. */
 export function focusDrawer(open: boolean): void {
   if (!overlaid()) return;
-  const wanted = open ? ".drawer-close" : "#top button";
+  // On a phone, the library's button is inside a menu that has closed.
+  const opener = innerWidth > 700 ? ".library-button" : ".screens > button";
+  const wanted = open ? ".drawer-close" : opener;
   requestAnimationFrame(() => document.querySelector<HTMLElement>(wanted)?.focus());
 }

@@ -12,7 +12,6 @@ const shapes = {
   reverse: svg`<path d="M11 3.2v9.6L3.4 8z"/>`,
   undo: svg`<path d="M6 3.2L3 6.2l3 3M3.2 6.2h5.6a3.4 3.4 0 0 1 0 6.8H6.5"/>`,
   redo: svg`<path d="M10 3.2l3 3-3 3M12.8 6.2H7.2a3.4 3.4 0 0 0 0 6.8h2.3"/>`,
-  menu: svg`<path d="M2.5 4.5h11M2.5 8h11M2.5 11.5h7"/>`,
   link: svg`<path d="M6.7 9.3a2.6 2.6 0 0 0 3.7 0l2.3-2.3A2.6 2.6 0 0 0 9 3.3l-.8.8"/>
     <path d="M9.3 6.7a2.6 2.6 0 0 0-3.7 0L3.3 9A2.6 2.6 0 0 0 7 12.7l.8-.8"/>`,
   share: svg`<path d="M8 10V2.5M5.2 5L8 2.3 10.8 5M3 8.5v5h10v-5"/>`,

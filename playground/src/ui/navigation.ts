@@ -4,17 +4,11 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { hasClusterScreen, type Screen } from "../state/screens";
 import { type Icon, icon } from "./icons";
 
-const SCREENS: [Screen, string | TemplateResult][] = [
-  ["cluster", html`<span class="wide-only">Your&nbsp;</span>cluster`],
-  ["play", "Play"],
-  ["learn", "Learn"],
-  ["new", html`New<span class="wide-only">&nbsp;run</span>`],
-  ["workbench", "Workbench"],
-];
-
 interface Header {
-  /** It is undefined on the page of a shared scenario. */
+  /** It is undefined in the Workbench, and on the page of a shared scenario. */
   screen: Screen | undefined;
+  /** It is set if the library can open beside this screen. Otherwise a link leads there. */
+  library?: { isOpen: boolean; toggle(): void } | undefined;
   /** The screen's own controls, after the links to the screens and before the common buttons. */
   left?: TemplateResult;
   right?: TemplateResult;
@@ -27,7 +21,7 @@ interface Header {
 export function pageHeader(h: Header): TemplateResult {
   const link = html`<button class="solid wide-only" @click=${h.copyLink}
     title="Copy a link that opens this run at this moment">${icon("link")}Copy link</button>`;
-  return html`${logo()} ${screenLinks(h.screen)} ${h.left}
+  return html`${logo()} ${screenLinks(h)} ${h.left}
     <div class="grow"></div>
     <button class="ghost about-button" aria-label="About" aria-haspopup="dialog" @click=${openAbout}>
       ${icon("about")}<span>About</span>
@@ -58,13 +52,23 @@ export function openAbout(): void {
     .catch(() => alert("This part of the page could not be loaded. Check your connection."));
 }
 
-function screenLinks(current: Screen | undefined): TemplateResult {
+function screenLinks({ screen, library }: Header): TemplateResult {
+  const link = (to: Screen, title: unknown) =>
+    html`<a href="#${to}" aria-current=${to === screen ? "page" : nothing}>${title}</a>`;
+  const cluster = link("cluster", html`<span class="wide-only">Your&nbsp;</span>cluster`);
+  const libraryEntry = library
+    ? html`<button class="library-button" aria-expanded=${library.isOpen}
+        @click=${library.toggle}>Library</button>`
+    : html`<a href="#library">Library</a>`;
+  // The last three entries are a menu on a phone. Elsewhere, the style sheet shows them in line.
   return html`<nav class="screens" aria-label="Screens">
-    ${SCREENS.filter(([screen]) => screen !== "cluster" || hasClusterScreen()).map(
-      ([screen, title]) =>
-        html`<a href="#${screen}" aria-current=${screen === current ? "page" : nothing}
-          >${title}</a>`,
-    )}
+    ${hasClusterScreen() ? cluster : nothing} ${link("play", "Play")} ${link("learn", "Learn")}
+    ${link("new", html`New<span class="wide-only">&nbsp;run</span>`)}
+    <button popovertarget="more-screens">Explore${icon("down")}</button>
+    <div id="more-screens" popover
+      @click=${(e: Event) => (e.currentTarget as HTMLElement).togglePopover(false)}>
+      ${link("break", "Break a rule")} <a href="paxos.html">Article</a> ${libraryEntry}
+    </div>
   </nav>`;
 }
 

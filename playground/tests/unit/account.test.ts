@@ -7,7 +7,7 @@ import { readVerdict } from "../../src/engine/verdict";
 import { broadcastAt } from "../../src/model/broadcast";
 import { deviations } from "../../src/model/deviations";
 import { keyMoments } from "../../src/model/moments";
-import { Narrator } from "../../src/model/narration";
+import type { Narrator } from "../../src/model/narration";
 import { expectedFailure, outcomeOf } from "../../src/model/outcome";
 import { proseOf } from "../../src/model/prose";
 import { hasBallots, isSingleValue, reasonAt } from "../../src/model/reasons";
@@ -17,13 +17,8 @@ import type { Trace } from "../../src/model/trace";
 import { landingPosition } from "../../src/state/landing";
 import { originOf, trustedHeading } from "../../src/state/origin";
 import type { RunState } from "../../src/state/run";
-import { core, library, runText } from "./library";
+import { core, library, narrate, runText, seeded } from "./library";
 import { checkMoments } from "./moment-checks";
-
-function narrate(text: string): Narrator {
-  const { trace, describe } = runText(text);
-  return new Narrator(trace, describe, undefined, "", () => "");
-}
 
 function headingOf(text: string, isControl = false) {
   const written = { title: proseOf(text, "title"), about: proseOf(text, "about") };
@@ -42,14 +37,6 @@ P2 proposes milk
 deliver prepare P2 -> A1 A2 A3
 deliver promise A3 A2 A1 -> P2
 `;
-
-function seeded(): (below: number) => number {
-  let seed = 1;
-  return (below) => {
-    seed = (seed * 48271) % 0x7fffffff;
-    return seed % below;
-  };
-}
 
 function record(text: string, line: string, event: number): string {
   assert.equal(core.call("record", core.input(`${line}\n${text}`), 0, event), 1, core.out());
@@ -202,7 +189,7 @@ test("the events confirm what recipients read about rejections, learners and res
     "forgotten",
     "from its disk",
     "ignores",
-    "although it had promised",
+    "having forgotten",
   ])
     assert.ok(all.includes(words), words);
 });
@@ -227,7 +214,10 @@ test("captions follow the quorums and the rules of the run", () => {
   );
   assert.match(story("quorum=1"), /tea is chosen.*\(A1\)/);
   assert.doesNotMatch(story("quorum=1"), /adopts/);
-  assert.match(story("quorum=1"), /because A3 promised without .* Yet A1 had accepted tea/);
+  assert.match(
+    story("quorum=1"),
+    /A3 had not voted when it promised. A1 and A2 accepted tea .* are not in this quorum/,
+  );
   assert.doesNotMatch(story("quorum=3"), /chosen/);
   assert.doesNotMatch(story("report=no"), /adopts|reported/);
   assert.doesNotMatch(story("adopt=lowest"), /highest/);
@@ -289,7 +279,8 @@ test("every option that changes a rule has a sentence", () => {
       const shared = table.paxos!.find((o) => o.name === name)?.values ?? [];
       for (const value of values.slice(1).filter((v) => !shared.includes(v))) {
         const option = `${name}=${value.replace("N", "1")}`;
-        assert.equal(named(`${protocol} ${option}`).length, correct.test(option) ? 0 : 1, option);
+        const advice = `${option} needs a sentence in src/model/deviations.ts`;
+        assert.equal(named(`${protocol} ${option}`).length, correct.test(option) ? 0 : 1, advice);
       }
     }
   }

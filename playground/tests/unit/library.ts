@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import type { Describe, Verdict } from "../../src/engine/abi";
 import { Instance } from "../../src/engine/instance";
+import { Narrator } from "../../src/model/narration";
 import { Trace } from "../../src/model/trace";
 import type { Entry } from "../../src/state/store";
 
@@ -32,4 +33,18 @@ export function runText(
   const describe = core.json() as Describe;
   core.call("verdict");
   return { trace, describe, verdict: core.json() as Verdict };
+}
+
+export function narrate(text: string): Narrator {
+  const { trace, describe } = runText(text);
+  return new Narrator(trace, describe, undefined, "", () => "");
+}
+
+/** Returns a source of repeatable random numbers below a limit. */
+export function seeded(): (below: number) => number {
+  let seed = 1;
+  return (below) => {
+    seed = (seed * 48271) % 0x7fffffff;
+    return seed % below;
+  };
 }

@@ -28,7 +28,8 @@ test("every option in the table is a correct variant, or leads to a run that goe
       const option = `${name}=${value}`;
       const mistake = knownMistake({ [name]: value });
       const isCorrect = value === values[0] || [...correct, ...VARIANTS].includes(option);
-      assert.equal(!mistake, isCorrect, option);
+      const advice = `list ${option} in src/model/mistakes.ts, or among this test's VARIANTS`;
+      assert.equal(!mistake, isCorrect, advice);
       if (!mistake) continue;
       const { text } = library.find((e) => e.id === mistake.id)!;
       const { options } = readSettings({ text, case: mistake.case ?? 0, control: -1 });
@@ -46,5 +47,7 @@ test("other options can make or repair a mistake", () => {
   assert.equal(knownMistake({ accept: "literal", keep: "highest" }), undefined);
   assert.equal(knownMistake({ disk: "n_h,n_a,v_a" }), undefined);
   assert.equal(knownMistake({ answer: "at-least", numbers: "counter" })?.id, "B-18");
+  assert.equal(knownMistake({ answer: "at-least", disk: "n_h,n_a,v_a" })?.id, "L-17");
+  assert.equal(knownMistake({ answer: "at-least", disk: "n_h,n_a,v_a,n" }), undefined);
   assert.equal(knownMistake({ answer: "once", adopt: "lowest" })?.id, "L-04");
 });

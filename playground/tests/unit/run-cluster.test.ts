@@ -31,7 +31,7 @@ function film(text: string, rows?: string[]) {
   trace.append(core.records(0), core.changes(0), core.names(0));
   const shape = { width: 60, flags: 0 };
   const { arrays, figures } = readLayout(core, shape);
-  const layout = new Layout(arrays, figures, shape);
+  const layout = new Layout(arrays, figures, shape, describe.nodes);
   const narrator = new Narrator(trace, describe, layout, describe.words, () => "a state");
   const table = new TableState(trace, describe.rows.length, describe.nodes.length);
   const at = (position: number, fading?: Fading) => {
@@ -90,7 +90,7 @@ test("the nodes of every protocol fit inside the picture without overlapping", (
       { width: 900, height: 480 },
     ]) {
       const g = arrange(cluster, size);
-      for (const { x, y } of [...g.places, ...spread(g, cluster.messages, []).values()].map(
+      for (const { x, y } of [...g.places, ...spread(g, cluster.messages, [], []).values()].map(
         (p) => p!,
       ))
         assert.ok(x > 0 && x < size.width && y > 0 && y < size.height, id);
@@ -145,4 +145,21 @@ test("messages fade if they never arrive, or if a crowd of others arrives first"
     "promise(4, 1, red)",
     "promise(4, 0, blue)",
   ]);
+});
+
+test("a person of the course has the same color in both pictures, whatever its place", () => {
+  for (const proposers of ["Ben", "Ann Ben", "P1 You Ben"]) {
+    const text = `protocol paxos\nproposers ${proposers}\nacceptors A1\nBen proposes tea\n`;
+    const { at, trace, layout } = film(text, ["{accepted_value}"]);
+    const { nodes, quorums } = at(trace.count);
+    assert.deepEqual(nodes.at(-1)!.accepted, { value: "tea", owner: 1 });
+    assert.deepEqual([nodes.at(-2)!.owner, quorums![0]!.owner], [1, 1]);
+    assert.equal(layout.arrow(0).hue, 2);
+  }
+});
+
+test("an accepted value is not shown if the lines of state leave it out", () => {
+  const text = "protocol paxos\nproposers P\nacceptors A\nP proposes tea\n";
+  const { at, trace } = film(text, ["promised {promised}"]);
+  assert.equal(at(trace.count).nodes[1]!.accepted, undefined);
 });

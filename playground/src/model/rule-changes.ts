@@ -1,0 +1,99 @@
+// The changes to the rules of Paxos that New run offers, and their effect on a scenario's options.
+
+import { ruleSentence } from "./deviations";
+import type { Options } from "./settings";
+
+export interface RuleChange {
+  text: string;
+  isMade(options: Options): boolean;
+  /** Returns the options to set in order to make or undo the change. "" restores a default. */
+  toggled(options: Options, made: boolean): Options;
+}
+
+/** Returns the change that an option such as adopt=lowest makes. It may need other options too. */
+function setting(word: string, needs: Options = {}): RuleChange {
+  const [name = "", value = ""] = word.split("=");
+  return {
+    text: ruleSentence(word) ?? `Option ${word}`,
+    isMade: (options) => options[name] === value,
+    toggled: (_, made) => (made ? { ...needs, [name]: value } : { [name]: "" }),
+  };
+}
+
+/** The fields of the option `disk`, in the core's order. */
+const FIELDS = ["n_h", "n_a", "v_a", "n", "value"];
+
+function keptFields({ disk = "all" }: Options): string[] {
+  const words = disk.split(",");
+  return FIELDS.filter((field) => words.includes("all") || words.includes(field));
+}
+
+/** Returns the change that keeps some fields off the disk. Several of these can be combined. */
+function forgetting(text: string, ...fields: string[]): RuleChange {
+  return {
+    text,
+    isMade: (options) => fields.some((field) => !keptFields(options).includes(field)),
+    toggled(options, made) {
+      const before = keptFields(options);
+      const kept = FIELDS.filter((f) => (fields.includes(f) ? !made : before.includes(f)));
+      return { disk: kept.length === FIELDS.length ? "" : kept.join() || "none" };
+    },
+  };
+}
+
+/** Mistakes and safe variants are mixed on purpose. The search tells them apart. */
+export const RULE_CHANGES: [topic: string, changes: RuleChange[]][] = [
+  [
+    "Promises",
+    [
+      setting("numbers=counter"),
+      setting("answer=at-least"),
+      setting("answer=once"),
+      setting("answer-against=accepted"),
+      setting("stale=counted"),
+    ],
+  ],
+  ["Proposals", [setting("adopt=lowest"), setting("adopt=any"), setting("accept-to=responders")]],
+  [
+    "Votes",
+    [
+      setting("raises=no"),
+      setting("accept=equal"),
+      setting("accept=above"),
+      setting("keep=highest"),
+      setting("ballots=one"),
+    ],
+  ],
+  [
+    "Rejections and learning",
+    [
+      setting("refuse=nack"),
+      setting("count-nack=yes", { refuse: "nack" }),
+      setting("believe=yes"),
+      setting("learn=all"),
+      setting("count=across", { learn: "all" }),
+    ],
+  ],
+  [
+    "Restarts",
+    [
+      forgetting("A proposer forgets its ballot in a restart", "n", "value"),
+      forgetting("An acceptor forgets its promise in a restart", "n_h"),
+      forgetting("An acceptor forgets its vote in a restart", "n_a", "v_a"),
+      setting("recall=promise"),
+      setting("echo=no"),
+      setting("answers=early"),
+      setting("wiped=votes"),
+    ],
+  ],
+];
+
+/** Returns the changes that a link has made with options that the list does not offer. */
+export function unlistedChanges(options: Options): RuleChange[] {
+  const listed = RULE_CHANGES.flatMap(([, changes]) => changes);
+  const isListed = (name: string, value: string): boolean =>
+    listed.some((change) => change.isMade({ [name]: value }));
+  return Object.entries(options)
+    .filter(([name, value]) => !name.endsWith("quorum") && !isListed(name, value))
+    .map((option) => setting(option.join("=")));
+}
