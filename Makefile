@@ -22,8 +22,11 @@ export PGO ?= $(if $(filter play test test-full soak soak-%,$(MAKECMDGOALS)),off
 unexport $(addprefix SYNOD_,CONFIG ENDPOINT CACERT CERT KEY USER PASSWORD) \
 	$(filter ETCDCTL_%,$(.VARIABLES))
 
+# This is the clone's path for use between single quotes, which an apostrophe in it would end.
+clone := $(subst ','\'',$(CURDIR))
+
 # Unlike `go tool`, `go run` uses GOFLAGS, and so does not compile the standard library again.
-tool := go run -modfile='$(CURDIR)/.ci/tools.mod'
+tool := go run -modfile='$(clone)/.ci/tools.mod'
 staticcheck := $(tool) honnef.co/go/tools/cmd/staticcheck
 govulncheck := go run golang.org/x/vuln/cmd/govulncheck@v1.10.0
 check_page := go run ./playground/bundle/check playground/released/page.zip
@@ -76,13 +79,13 @@ locks:
 quick: playground/node_modules/.package-lock.json
 	@.ci/quick
 
-## test: install missing tools, and run the linters, the proof and the short tests
+## test: install missing tools, and run the proof and the short tests
 test: programs := bin/synod
 test: parts := short-tests short-checks
 test: quiet := --silent
-test: reminder := `make test-full` adds the race detector, earlier releases and the slow tests.
+test: reminder := `make test-full` adds the linters, the race detector, earlier releases and the slow tests.
 
-## test-full: like `make test`, with the race detector, earlier releases, coverage and slow tests
+## test-full: like `make test`, with the linters, the race detector, earlier releases and slow tests
 test-full: programs := build
 test-full: parts := tests-with-clocks tests-without-clocks static-checks
 test-full: reminder := The longest tests, including most browser tests, run only in `make soak`.
@@ -139,15 +142,16 @@ page:
 ## picture: record the tutorial's clip, the site's preview pictures and the manual's screenshots
 # One screenshot shows a measured failover, so run this on an idle machine.
 picture: bin/synod
-	SYNOD_SOAK=1 SYNOD_PICTURE='$(CURDIR)/playground/page.gif' $(built) \
-	  SYNOD_PREVIEW='$(CURDIR)/playground/preview.png' SYNOD_SCREENSHOTS='$(CURDIR)/playground/docs' \
-	  SYNOD_ARTICLE_PREVIEW='$(CURDIR)/playground/paxos.png' \
+	SYNOD_SOAK=1 SYNOD_PICTURE='$(clone)/playground/page.gif' $(built) \
+	  SYNOD_PREVIEW='$(clone)/playground/preview.png' SYNOD_SCREENSHOTS='$(clone)/playground/docs' \
+	  SYNOD_ARTICLE_PREVIEW='$(clone)/playground/paxos.png' \
 	  go test -count=1 -parallel 1 -run 'RecordingOfPlay|PreviewPicture|ItsScreenshot' ./playground/tests
 
-## reference: regenerate the manual's reference pages, such as the list of flags, and its chart
+## reference: regenerate every generated page, such as the lists of flags and of mistakes
 reference:
 	SYNOD_REFERENCE=1 go test -count=1 -run TestReferenceLists ./native/synod
-	SYNOD_REFERENCE=1 go test -count=1 -run TestChartShows ./core
+	SYNOD_REFERENCE=1 go test -count=1 -run TestPitfallsPageIsUpToDate ./core/scenario/library
+	SYNOD_REFERENCE=1 go test -count=1 -run TestChartShows ./.ci/repository
 
 ## page-check: fail if the sources have changed since the last `make page`; a release runs this
 page-check:
@@ -235,7 +239,7 @@ bench-node: bin/synod bin/synod-previous
 bench-links: bin/synod
 	go -C native/bench run ./recovery -only links
 
-## bench-recovery: compare faults, catch-up and overload with etcd 3.7 (takes 20 minutes)
+## bench-recovery: compare faults, catch-up and overload with etcd 3.7 (takes 26 minutes)
 bench-recovery: bin/synod bin/synod-previous
 	.ci/setup faults
 	go -C native/bench run ./recovery
@@ -256,7 +260,7 @@ bench-explore:
 ## bench-page: measure the page's load time, frame rate and memory; PLAY sets the duration
 PLAY ?= 10m
 bench-page: bin/page.zip
-	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_PLAY=$(PLAY) \
+	SYNOD_PAGE='$(clone)/bin/page.zip' SYNOD_PLAY=$(PLAY) \
 	  go test -timeout 30m -run '^$$' -bench Page -benchtime 1x ./playground/tests
 
 ## bench-edge: measure the edge worker's size, and its CPU time and memory per request
@@ -303,7 +307,7 @@ differential: bin/synod
 
 ## soak: run the long tests: `make mutants mutants-sim` and the targets below (needs 4 GB)
 soak: mutants mutants-sim soak-tests soak-clients soak-faults soak-containers soak-seeds \
-  soak-parsers soak-delays
+  soak-search soak-parsers soak-delays
 
 ## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
 soak-tests: export SYNOD_SOAK := 1
@@ -312,7 +316,7 @@ soak-tests: heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts|Alerts|Which
 soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
-	$(built) go test -timeout 30m ./core/... ./native/fuzz
+	$(built) go test -timeout 30m -skip '$(oracle_tests)' ./core/... $(repository_tests) ./native/fuzz
 	$(built) go test ./native/examples/boltkv ./native/examples/locks/... \
 	  ./native/internal/engine/backup
 	go test -timeout 30m -parallel 8 -run 'Rollback|EveryStyle' ./native/rsm
@@ -361,6 +365,12 @@ soak-seeds: bin/synod
 	bin/synod fuzz --adversary --for $(SOAK)
 	cd bin && ./synod fuzz --whole-node --for $(SOAK)
 	go test -count=1 -v -timeout 0 -run SimulatedGroups ./wasm/npm -simulate $(SOAK)
+
+## soak-search: check the search's verdicts and the library's fixes against random runs
+oracle_tests := OracleRefutes|LibraryFixesHold
+soak-search:
+	SYNOD_SOAK=1 go test -count=1 -v -timeout 60m -run '$(oracle_tests)' ./core/scenario \
+	  -oracle-seed $(or $(SEED),$$RANDOM) | grep -vE '^ *(=== |--- PASS)'
 
 ## soak-delays: run the tests of real nodes with random pauses in their goroutines
 soak-delays:
@@ -412,7 +422,7 @@ bin/synod: $(core) $(call go_in,native playground) native/synod/default.pgo \
 bin/synod-previous: .ci/testenv/releases.txt
 	mkdir -p bin; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
 	  git archive "$$(awk 'END { print $$2 }' $<)" | tar -x -C "$$source"; \
-	  go -C "$$source" build -buildvcs=false $(lean) -o '$(CURDIR)/$@' ./native/synod
+	  go -C "$$source" build -buildvcs=false $(lean) -o '$(clone)/$@' ./native/synod
 
 # This file's name records PGO and the choice of page, so that changing them rebuilds the command.
 $(variant):
@@ -430,13 +440,15 @@ wasm/witness/build/witness.wasm: $(core) $(call go_in,wasm/witness)
 	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared $(lean) -o $@ ./wasm/witness
 
 # These variables pass the outputs of `make build` to tests that would otherwise build their own.
-built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/build' \
-	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_WASM='$(CURDIR)/bin/synod.wasm'
+built := SYNOD_COMMAND='$(clone)/bin/synod' SYNOD_EDGE='$(clone)/wasm/edge/build' \
+	SYNOD_PAGE='$(clone)/bin/page.zip' SYNOD_WASM='$(clone)/bin/synod.wasm'
 
 ### Parts of `make test` and `make test-full`
 
 # The pattern ./... does not match these packages, because their folder begins with a dot.
 ci_tools := $(addprefix ./.ci/,coverage delays mutants package profiles prove simulate testenv)
+# These check the imports, the manual and the compatibility of the whole repository.
+repository_tests := ./.ci/repository
 
 # The tests of these packages run simulations in one thread, where the race detector finds nothing.
 simulated := $(addprefix github.com/synodlab/synod/native/, \
@@ -446,13 +458,13 @@ simulated := $(addprefix github.com/synodlab/synod/native/, \
 lint: playground/node_modules/.package-lock.json wasm/edge/node_modules/.package-lock.json
 	@unformatted=$$(gofmt -l $(call go_files,core native wasm playground .ci)); \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
-	go vet $(packages) $(ci_tools)
-	$(staticcheck) $(staticcheck_flags) $(packages)
+	go vet $(packages) $(ci_tools) $(repository_tests)
+	$(staticcheck) $(packages) $(repository_tests)
 	$(tool) github.com/mgechev/revive -config .ci/revive.toml -formatter unix \
 	  $(addsuffix /...,./core ./native ./playground ./wasm $(patsubst %/,%,$(wildcard .ci/*/)))
 	npm --prefix playground run --silent check
 	npm --prefix wasm/edge run --silent check
-	PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH"; for dir in wasm/npm wasm/witness; do \
+	PATH="$$PWD/playground/node_modules/.bin:$$PATH"; for dir in wasm/npm wasm/witness; do \
 	  (cd $$dir && tsc && biome check --error-on-warnings); \
 	done
 	go run ./.ci/mutants -check
@@ -468,45 +480,45 @@ check: lint
 	cd native/bench && $(staticcheck) ./...
 	go test $(ci_tools)
 
-# `make test` runs these two groups at once. The linters have a low priority, so that they do not
+# `make test` runs these two groups at once. The proof has a low priority, so that it does not
 # starve the tests that use real timers.
 .PHONY: short-tests short-checks proof-if-possible
 short-tests:
-	@echo "== Testing the Go packages, while the linters and the proof run in the background"
+	@echo "== Testing the Go packages, while the proof runs in the background"
 	$(built) GOGC=400 RSMTEST_SEEDS=2 go test -short -parallel 8 \
-	  $$(go list $(packages) $(ci_tools) | grep -vE '/(playground/tests|wasm/npm)$$') | \
+	  $$(go list $(repository_tests) $(packages) | grep -vE '/(playground/tests|wasm/npm)$$') | \
 	  grep --text --line-buffered -vF '[no test files]'
-	@echo "== Testing the page's modules"
-	npm --prefix playground test --silent
-	@echo "== Testing in a browser, in Node and in a Worker"
+	@echo "== Testing in a browser and in a Worker"
 # The tests of the command and of package rsm have run real clusters. These tests try the other uses
-# from end to end: learning and searching in a browser, and embedding in Node and in a Worker.
+# from end to end: learning and searching in a browser, sharing a link, and embedding in a Worker.
 	$(built) go test -run 'HomePageRuns|PuzzleIsSolved|NewUserFindsAndShares' ./playground/tests
-	$(built) go test -run 'RunsInNodeJS|PackageWorksInWorkerd' ./wasm/npm
-# To check the tests too, staticcheck would first analyze all their libraries. Without the tests, it
-# cannot tell which code is unused (U1000).
+	$(built) go test -run PackageWorksInWorkerd ./wasm/npm
 short-checks:
-	GOGC=400 nice -n 19 $(MAKE) lint proof-if-possible \
-	  staticcheck_flags='-tests=false -checks inherit,-U1000'
+	nice -n 19 $(MAKE) proof-if-possible
 proof-if-possible:
 	if command -v z3 >/dev/null; then $(MAKE) prove; \
 	else echo 'make prove: z3 is not installed' >> "$${SKIPPED_TESTS:-/dev/stderr}"; fi
 
 # `make test-full` runs these three groups at once. The first mostly waits for timers, frames and
 # processes. The second only computes, so it runs at a low priority and takes the idle CPU time.
-# The third has the lowest priority, and takes whatever time is still left.
-.PHONY: tests-with-clocks tests-without-clocks static-checks clockless
+# The third has the lowest priority, and takes whatever time is still left. On a slow machine, those
+# two may hardly run until the first has ended, so they must have no deadline shorter than that.
+.PHONY: tests-with-clocks tests-without-clocks static-checks clockless core-tests repository-tests
 clockless: tests-without-clocks static-checks # an alias
 tests-with-clocks:
-	for part in page-tests race command-tests wasm-hosts; do $(MAKE) $$part; done
+	for part in page-tests race command-tests wasm-hosts repository-tests; do $(MAKE) $$part; done
 tests-without-clocks:
-	for part in unit simulation; do GOGC=400 nice $(MAKE) $$part; done
+	for part in core-tests simulation; do GOGC=400 nice $(MAKE) $$part; done
 static-checks:
 	GOGC=400 nice -n 19 $(MAKE) check proof-if-possible
 
-## unit: run the tests of core
-unit: build
-	$(built) go test -timeout 20m ./core/...
+## unit: run the tests of core, and those of the repository as a whole
+unit: core-tests repository-tests
+core-tests: build
+	$(built) go test -timeout 60m ./core/...
+# These include the guides, which run real servers.
+repository-tests: build
+	$(built) go test -timeout 20m $(repository_tests)
 
 ## race: run the tests of the node and its parts with the race detector
 race: concurrent = $(filter-out $(simulated),$(shell go list ./native/... | grep -v /native/synod))
@@ -528,10 +540,10 @@ simulation: engine = $(shell go list ./native/internal/engine/... | \
 	grep -vE '/(backup|examine)$$' | paste -sd, -)
 simulation: whole = %/storesim %/sim %/rsmtest
 simulation:
-	RSMTEST_SEEDS=5 go test -timeout 20m $(filter-out $(whole),$(simulated))
+	RSMTEST_SEEDS=5 go test -timeout 60m $(filter-out $(whole),$(simulated))
 	go run ./.ci/coverage
 	@mkdir -p bin
-	go test -timeout 20m -coverpkg=$(engine) -coverprofile=bin/engine.cover \
+	go test -timeout 60m -coverpkg=$(engine) -coverprofile=bin/engine.cover \
 	  $(filter $(whole),$(simulated)) | sed 's/.coverage: .*//'
 	go tool cover -func=bin/engine.cover | awk 'END { \
 	  print "the simulators reach " $$3 " of native/internal/engine, and must reach 85%"; \
@@ -543,7 +555,7 @@ wasm-tests: wasm-core wasm-hosts
 ## wasm-core: run the core's tests compiled to WebAssembly
 wasm-core:
 	go build -modfile=.ci/tools.mod -o bin/tools/ github.com/tetratelabs/wazero/cmd/wazero
-	PATH="$(CURDIR)/bin/tools:$$PATH" GOWASIRUNTIME=wazero GOOS=wasip1 GOARCH=wasm \
+	PATH="$$PWD/bin/tools:$$PATH" GOWASIRUNTIME=wazero GOOS=wasip1 GOARCH=wasm \
 	  go test -short -timeout 10m -exec "$$(go env GOROOT)/lib/wasm/go_wasip1_wasm_exec" \
 	  ./core/paxos ./core/sim
 
@@ -555,4 +567,4 @@ wasm-hosts: build
 # A browser test mostly waits for frames, so more tabs are open at once than there are cores.
 page-tests: build
 	npm --prefix playground test
-	$(built) go test -parallel 4 -timeout 30m ./playground/...
+	$(built) go test -parallel 4 -timeout 60m ./playground/...

@@ -33,3 +33,33 @@ jobs:
       - if: matrix.target == 'page-tests' # Here, the browser tests of the soak run too.
         run: .ci/setup firefox && echo SYNOD_SOAK=1 >> "$GITHUB_ENV"
       - run: make ${{ matrix.target }}
+
+  # This job tries the README's two commands. It has never run, so it is allowed to fail.
+  macos:
+    runs-on: macos-latest
+    continue-on-error: true
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - name: make play
+        timeout-minutes: 12
+        run: |
+          set -m # The job gets its own process group, as in a terminal.
+          make play &
+          play=$!
+          trap 'kill -INT -- "-$play"; wait' EXIT
+          until curl -fs -o /dev/null http://127.0.0.1:2378/ && bin/synod put greeting hello; do
+            kill -0 "$play"
+            sleep 2
+          done
+      # Without the variable CI, the tests that need Linux are skipped instead of failing.
+      - run: env -u CI make test
+        timeout-minutes: 25

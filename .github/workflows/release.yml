@@ -26,12 +26,8 @@ jobs:
     needs: tag
     uses: ./.github/workflows/ci.yml
 
-  soak:
-    needs: tag
-    uses: ./.github/workflows/soak.yml
-
   packages:
-    needs: [test, soak]
+    needs: test
     runs-on: ubuntu-24.04 # It includes skopeo and gh.
     permissions:
       contents: write # to create the release

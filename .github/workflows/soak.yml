@@ -4,7 +4,6 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
-  workflow_call: # A release waits for this workflow.
 
 permissions:
   contents: read
@@ -23,7 +22,7 @@ jobs:
         # too, because a vulnerability can become known without any commit.
         target:
           [mutants, mutants-sim, soak-tests, soak-clients, soak-faults, soak-seeds, soak-parsers,
-           soak-delays, audit]
+           soak-search, soak-delays, audit]
     steps:
       - uses: actions/checkout@v5
         with:
