@@ -102,6 +102,11 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 		case f.folder != "" && other == filepath.Join(f.folder, cli.FolderData) &&
 			holdsNoData(other):
 			// Every folder of `synod init` has this setting.
+		case datafile.LacksManifest(f.dataDir) && !holdsNoData(f.dataDir):
+			// Moving another directory's files here could overwrite the only copy of a log.
+			return fmt.Errorf(
+				"%s, which lacks the file %s but may hold a node's data; if that is this node's data, remove the setting; otherwise move those files to another directory, and start the service again",
+				problem, datafile.Manifest)
 		case datafile.LacksManifest(f.dataDir) && !holdsNoData(other):
 			return fmt.Errorf(
 				"%s, which holds no data; stop the node, and move the data there as root on this machine: `mv %s/* %s/ && chown -R synod: %[3]s`",

@@ -14,6 +14,42 @@ import (
 // A node starts empty in a directory that has only this file, so it must not turn a guard off.
 const straySnapshot = "snap-2027"
 
+func checkSourcesOf(args ...string) (*serveFlags, error) {
+	f := new(serveFlags)
+	serve := &cobra.Command{Use: "serve", RunE: func(c *cobra.Command, _ []string) error {
+		return f.checkSources(c.Flags())
+	}}
+	f.register(serve)
+
+	root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
+	root.AddCommand(cli.Configurable(serve))
+	root.SetArgs(append([]string{"serve"}, args...))
+	return f, root.Execute()
+}
+
+func TestServiceNeverAdvisesMovingDataOverALog(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("STATE_DIRECTORY", "state")
+	t.Setenv("SYNOD_DATA_DIR", "other")
+	for _, dir := range []string{"state", "other"} {
+		require.NoError(t, os.Mkdir(dir, 0o700))
+		testenv.WriteFile(t, dir+"/log-00000001", nil)
+	}
+
+	_, err := checkSourcesOf("--data-dir", "state")
+	require.Error(t, err)
+	require.NotContains(t, err.Error(), "`mv ")
+
+	require.NoError(t, os.Rename("state/log-00000001", "saved"))
+	_, err = checkSourcesOf("--data-dir", "state")
+	require.ErrorContains(t, err, "`mv other/* state/")
+
+	// With no data in either place, the other disk may not be mounted.
+	require.NoError(t, os.RemoveAll("other"))
+	_, err = checkSourcesOf("--data-dir", "state")
+	require.ErrorContains(t, err, "mount")
+}
+
 func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
 	for name, c := range map[string]struct {
 		variable, file, dataIn string
@@ -42,15 +78,7 @@ func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
 			t.Setenv("SYNOD_AUTO_REPLACE", "5m")
 			t.Setenv("SYNOD_DATA_DIR", c.variable)
 
-			var f serveFlags
-			serve := &cobra.Command{Use: "serve", RunE: func(c *cobra.Command, _ []string) error {
-				return f.checkSources(c.Flags())
-			}}
-			f.register(serve)
-			root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
-			root.AddCommand(cli.Configurable(serve))
-			root.SetArgs([]string{"serve", "--data-dir", "state", "--config", "folder"})
-			err := root.Execute()
+			f, err := checkSourcesOf("--data-dir", "state", "--config", "folder")
 			require.Equal(t, c.refuses, err != nil, "%v", err)
 			require.Equal(t, c.warns, len(f.warnings) > 0, "%v", f.warnings)
 			require.Equal(t, "state", f.dataDir)
