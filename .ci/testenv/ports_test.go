@@ -2,6 +2,8 @@ package testenv
 
 import (
 	"net"
+	"os/exec"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,10 +11,36 @@ import (
 
 func TestFreePortStaysReservedWhileItsServerIsDown(t *testing.T) {
 	address := "127.0.0.1:" + FreePort(t)
-	require.Error(t, reserve(t, address))
+	require.Error(t, Reserve(t, address))
 
 	server, err := net.Listen("tcp", address)
 	require.NoError(t, err)
 	require.NoError(t, server.Close())
-	require.Error(t, reserve(t, address))
+	require.Error(t, Reserve(t, address))
+}
+
+func TestPortOfAnotherProgramCannotBeReserved(t *testing.T) {
+	other, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer other.Close()
+	require.Error(t, Reserve(t, other.Addr().String()))
+}
+
+func TestFreeAddressCanBeUsedWhileOtherTestsStartProcesses(t *testing.T) {
+	program := Program(t, "true")
+	var others sync.WaitGroup
+	t.Cleanup(others.Wait)
+	for range 4 {
+		others.Go(func() {
+			for t.Context().Err() == nil {
+				_ = exec.Command(program).Run()
+			}
+		})
+	}
+
+	for range 500 {
+		server, err := net.Listen("tcp", FreeAddress(t))
+		require.NoError(t, err)
+		require.NoError(t, server.Close())
+	}
 }

@@ -42,6 +42,14 @@ func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, http.StatusConflict, postAsPage(t, p.pageURL, nodes[0].Control+"/restart"))
 	require.NoError(t, squatter.Close())
+	// A process that another test is starting may still hold a copy of the listener.
+	require.Eventually(t, func() bool {
+		conn, err := net.Dial("tcp", nodes[0].Client)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil
+	}, waitLimit, pollInterval)
 
 	for _, n := range nodes {
 		for range 2 {

@@ -35,7 +35,8 @@ type playProcess struct {
 func startPlay(t *testing.T, args ...string) *playProcess {
 	t.Helper()
 	p := &playProcess{process: &process{log: new(syncBuffer), exited: make(chan error, 1)}}
-	p.cmd = synod(context.Background(), append([]string{"play", "--base-port=0"}, args...)...)
+	args = append([]string{"play", "--base-port", testenv.FreeBasePort(t)}, args...)
+	p.cmd = synod(context.Background(), args...)
 	dir := t.TempDir()
 	// The nodes of a killed command still write their last files while they stop.
 	t.Cleanup(func() {
@@ -221,7 +222,7 @@ func TestDemoClusterRemembersItsSizeAcrossRestarts(t *testing.T) {
 	require.Contains(t, log, "created with --nodes 2")
 	require.NoDirExists(t, filepath.Join(dir, "node3"))
 
-	p = startPlay(t, "--data-dir", dir)
+	p = startPlay(t, "--data-dir", dir, "--base-port=0")
 	require.Len(t, p.nodes(t), 2)
 	p.awaitValue(t, "greeting", "hello")
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))

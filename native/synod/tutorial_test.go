@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -120,13 +119,16 @@ func (s tutorialStep) matches(output string) bool {
 
 // withFreeTutorialPorts moves the ports by whole thousands, so that each node's stay adjacent.
 func withFreeTutorialPorts(t *testing.T, text string) string {
+	addresses := tutorialPort.FindAllString(text, -1)
+	slices.Sort(addresses)
+	addresses = slices.Compact(addresses)
+
 	for thousand := 5; thousand < 10; thousand++ {
 		moved := fmt.Sprintf("localhost:%d${1}", thousand)
 		busy := func(address string) bool {
-			l, err := net.Listen("tcp", tutorialPort.ReplaceAllString(address, moved))
-			return err != nil || l.Close() != nil
+			return testenv.Reserve(t, tutorialPort.ReplaceAllString(address, moved)) != nil
 		}
-		if !slices.ContainsFunc(tutorialPort.FindAllString(text, -1), busy) {
+		if !slices.ContainsFunc(addresses, busy) {
 			return tutorialPort.ReplaceAllString(text, moved)
 		}
 	}

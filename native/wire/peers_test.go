@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -14,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // testTimeout is the timeout for expected events. It is generous because the machine may be busy.
@@ -138,11 +139,8 @@ func requireFasterThan(t *testing.T, limit time.Duration, try func() time.Durati
 }
 
 func TestFailedDialIsNotReportedAsARefusedHandshake(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, silent.Close())
 	a := newNode(t, 0, nil)
-	require.NoError(t, a.Connect(1, "ws://"+silent.Addr().String()+PeerPath))
+	require.NoError(t, a.Connect(1, "ws://"+testenv.FreeAddress(t)+PeerPath))
 	waitUntil(t, "failure",
 		func() bool { return strings.Contains(a.downReason(1), "connection refused") })
 	require.False(t, a.Status()[0].Refused)

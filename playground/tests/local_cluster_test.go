@@ -28,7 +28,8 @@ import (
 // startLocalCluster runs `synod play`, and returns the address of its page.
 func startLocalCluster(t *testing.T, args ...string) string {
 	t.Helper()
-	play := exec.Command(synodCommand(t), append([]string{"play", "--base-port=0"}, args...)...)
+	args = append([]string{"play", "--base-port", testenv.FreeBasePort(t)}, args...)
+	play := exec.Command(synodCommand(t), args...)
 	out, err := play.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, play.Start())

@@ -1,7 +1,6 @@
 package tests
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -55,11 +54,14 @@ func synodCommand(t *testing.T) string {
 func (n *realNode) listen(t *testing.T) (files []*os.File) {
 	t.Helper()
 	for _, address := range []*string{&n.client, &n.peer, &n.page} {
-		l, err := net.Listen("tcp", cmp.Or(*address, "127.0.0.1:0"))
+		if *address == "" {
+			*address = "127.0.0.1:" + testenv.FreePort(t)
+		}
+		l, err := net.Listen("tcp", *address)
 		require.NoError(t, err)
 		file, err := l.(*net.TCPListener).File()
 		require.NoError(t, err)
-		*address, files = l.Addr().String(), append(files, file)
+		files = append(files, file)
 		require.NoError(t, l.Close())
 	}
 	return files
