@@ -118,6 +118,7 @@ func runCases(t *testing.T, cases []sim.Case) conform.Steps {
 	})
 	require.NotEmpty(t, cases)
 	var mu sync.Mutex
+	var finished int
 	counts, steps := map[string]int{}, conform.Steps{}
 	run := func(i uint64) seeds.Outcome {
 		v := cases[i].Run(sim.Options{}, newKVWorkload)
@@ -129,6 +130,11 @@ func runCases(t *testing.T, cases []sim.Case) conform.Steps {
 		defer mu.Unlock()
 		counts[v.Outcome]++
 		steps.Add(v.Actions)
+		finished++
+		// Without any output, the full enumeration would look like a test that hangs.
+		if finished%1000 == 0 {
+			t.Logf("%d of %d cases have run", finished, len(cases))
+		}
 		return seeds.Outcome{}
 	}
 	all := seeds.Range{Count: uint64(len(cases))}
