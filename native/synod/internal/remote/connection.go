@@ -90,12 +90,13 @@ func (f *Flags) UsesTLS(endpoint string) bool {
 
 // Connect returns a gRPC connection to an endpoint.
 func (f *Flags) Connect(endpoint string) (*grpc.ClientConn, error) {
-	return f.connectAndNotify(endpoint, func() {})
+	return f.connectAndNotify(context.Background(), endpoint, func(net.Conn) {})
 }
 
-// connectAndNotify is like Connect, and calls accepted before each handshake.
-func (f *Flags) connectAndNotify(endpoint string,
-	accepted func()) (*grpc.ClientConn, error) {
+// connectAndNotify is like Connect, and calls accepted before each handshake. Direct TCP dials fail
+// once attempt is done.
+func (f *Flags) connectAndNotify(attempt context.Context, endpoint string,
+	accepted func(net.Conn)) (*grpc.ClientConn, error) {
 	address, config, err := f.AddressAndTLSConfig(endpoint)
 	if err != nil {
 		return nil, err
@@ -117,6 +118,10 @@ func (f *Flags) connectAndNotify(endpoint string,
 	} else if ProxyFor(endpoint) == nil { // a custom dialer turns off gRPC's support for proxies
 		opts = append(opts, grpc.WithContextDialer(
 			func(ctx context.Context, address string) (net.Conn, error) {
+				ctx, cancel := context.WithCancel(ctx)
+				defer cancel()
+				stop := context.AfterFunc(attempt, cancel)
+				defer stop()
 				return Dial(ctx, "tcp", address)
 			}))
 	}

@@ -7,10 +7,12 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
@@ -24,6 +26,8 @@ const (
 	probeStagger = 250 * time.Millisecond
 	// probeGrace is how long to wait for a node that serves clients, once another has answered.
 	probeGrace = time.Second
+	// abortLimit bounds the wait for an aborted connection. A dial through a proxy cannot be aborted.
+	abortLimit = 250 * time.Millisecond
 )
 
 // ErrNoNode reports that nothing answers at any endpoint.
@@ -103,6 +107,10 @@ type ProbeResult struct {
 func (f *Flags) FindNode(ctx context.Context,
 	dial, total time.Duration) (best ProbeResult, err error) {
 	f.ResolveLogin(ctx)
+
+	// Probes use gRPC's logger, which etcdctl may replace without a lock as soon as this returns.
+	var probes sync.WaitGroup
+	defer probes.Wait()
 	probing, cancel := context.WithCancel(ctx)
 	defer cancel()
 
@@ -117,7 +125,7 @@ func (f *Flags) FindNode(ctx context.Context,
 		var startNext <-chan time.Time
 		if started < len(list) {
 			endpoint := list[started]
-			go func() { results <- anonymous.probe(probing, endpoint, dial, total) }()
+			probes.Go(func() { results <- anonymous.probe(probing, endpoint, dial, total) })
 			started++
 			startNext = time.After(probeStagger)
 		}
@@ -193,15 +201,20 @@ func (f *Flags) probe(ctx context.Context, endpoint string,
 	defer time.AfterFunc(total+allowance, cancel).Stop()
 	dialing := time.AfterFunc(dial+allowance, cancel)
 	defer dialing.Stop()
+
+	attempt, abort := context.WithCancel(context.Background())
+	defer abort()
 	var accepted atomic.Bool
-	conn, err := f.connectAndNotify(endpoint, func() {
+	conn, err := f.connectAndNotify(attempt, endpoint, func(socket net.Conn) {
 		accepted.Store(true)
 		dialing.Stop()
+		context.AfterFunc(attempt, func() { _ = socket.Close() })
 	})
 	if err != nil {
 		return ProbeResult{endpoint, ReachedNothing, err}
 	}
-	defer conn.Close()
+	defer closeAndWait(conn, abort)
+
 	var server peer.Peer
 	health, err := healthpb.NewHealthClient(conn).Check(ctx, &healthpb.HealthCheckRequest{},
 		grpc.Peer(&server))
@@ -221,16 +234,28 @@ func (f *Flags) probe(ctx context.Context, endpoint string,
 	return ProbeResult{endpoint, ReachedNothing, errors.New(text)}
 }
 
+// closeAndWait closes a connection. gRPC's Close does not wait for an attempt to connect, so this
+// first makes any such attempt fail by calling abort.
+func closeAndWait(conn *grpc.ClientConn, abort func()) {
+	if conn.GetState() == connectivity.Connecting {
+		abort()
+		ctx, cancel := context.WithTimeout(context.Background(), abortLimit)
+		defer cancel()
+		conn.WaitForStateChange(ctx, connectivity.Connecting)
+	}
+	_ = conn.Close()
+}
+
 // notifyingTransport reports that a connection was accepted. A custom dialer could do so too, but
 // it would turn off gRPC's support for proxies.
 type notifyingTransport struct {
 	credentials.TransportCredentials
-	accepted func()
+	accepted func(net.Conn)
 }
 
 // ClientHandshake implements credentials.TransportCredentials.
 func (t notifyingTransport) ClientHandshake(ctx context.Context, authority string,
 	conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	t.accepted()
+	t.accepted(conn)
 	return t.TransportCredentials.ClientHandshake(ctx, authority, conn)
 }

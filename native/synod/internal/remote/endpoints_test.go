@@ -1,13 +1,16 @@
 package remote
 
 import (
+	"io"
 	"net"
+	"net/http"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 )
@@ -31,6 +34,24 @@ func serveHealth(t *testing.T, status healthpb.HealthCheckResponse_ServingStatus
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(server.Stop)
 	return l.Addr().String()
+}
+
+// etcdctl replaces gRPC's logger without a lock, so no probe may still be running by then. Only the
+// race detector notices one.
+func TestNoProbeOutlivesFindNode(t *testing.T) {
+	// A gRPC server in this process would use the logger too.
+	server := &http.Server{Handler: http.NotFoundHandler(), Protocols: new(http.Protocols)}
+	server.Protocols.SetUnencryptedHTTP2(true)
+	l := listen(t)
+	go func() { _ = server.Serve(l) }()
+	defer server.Close()
+
+	frozen := listen(t).Addr().String()
+	c := connectionTo(frozen, "https://"+frozen, l.Addr().String())
+	node, err := c.FindNode(t.Context(), time.Hour, time.Hour)
+	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
+	require.NoError(t, err)
+	require.Equal(t, l.Addr().String(), node.Endpoint)
 }
 
 func TestFindNodeChoosesTheMostUsefulEndpoint(t *testing.T) {
