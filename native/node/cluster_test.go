@@ -25,6 +25,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -123,7 +124,7 @@ func (c *cluster) serve(id paxos.NodeID, n *Node) {
 	var l net.Listener
 	require.Eventually(c.t, func() (ok bool) {
 		var err error
-		l, err = net.Listen("tcp", c.peers[id])
+		l, err = socket.Listen(c.peers[id])
 		return err == nil
 	}, timeout, 10*time.Millisecond)
 	mux := http.NewServeMux()

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -84,7 +84,7 @@ func (c *cluster) impersonate(id paxos.NodeID, disk byte, dials ...paxos.NodeID)
 		Receive: func(uint8, uint16, []byte) {},
 	})
 	require.NoError(c.t, err)
-	l, err := net.Listen("tcp", c.peers[id])
+	l, err := socket.Listen(c.peers[id])
 	require.NoError(c.t, err)
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, p)

@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/notice"
+	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -37,7 +38,7 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 	l := c.Listener
 	scheme := "http://"
 	if l == nil {
-		if l, err = net.Listen("tcp", c.listenAddress()); err != nil {
+		if l, err = socket.Listen(c.listenAddress()); err != nil {
 			return nil, fmt.Errorf("rsm: %w", err)
 		}
 	}

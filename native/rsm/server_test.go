@@ -8,7 +8,9 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -127,4 +129,29 @@ func TestBackupDownloadIsLoggedWithItsClient(t *testing.T) {
 	require.NoError(t, answer.Body.Close())
 	require.Regexp(t, `op=backup user="?`+own.Certificates[0].Leaf.Subject.CommonName+
 		`"? address=127`, string(testenv.ReadFile(t, log.Name())))
+}
+
+func TestClosedNodeFreesItsPortWhileTheProgramStartsProcesses(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux can shut down a listening socket")
+	}
+	program := testenv.Program(t, "true")
+	var others sync.WaitGroup
+	t.Cleanup(others.Wait)
+	for range 4 {
+		others.Go(func() {
+			for t.Context().Err() == nil {
+				_ = exec.Command(program).Run()
+			}
+		})
+	}
+
+	config := Config{Dir: t.TempDir(), Node: 1, Peers: map[int]string{1: testenv.FreeAddress(t)}}
+	cfg, err := config.engineConfig()
+	require.NoError(t, err)
+	for range 2000 {
+		server, err := newNodeServer(&config, cfg)
+		require.NoError(t, err)
+		require.NoError(t, server.close())
+	}
 }

@@ -87,3 +87,6 @@ func (c *rawIOConn) TryWrite(b []byte) int {
 	}
 	return c.writeState.bytesTransferred
 }
+
+// stopListening ends a listening socket in all processes that hold a copy of it.
+func stopListening(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) }

@@ -1,5 +1,5 @@
 // Package socket provides TCP connections with non-blocking writes, for goroutines that must not
-// wait, and a listener that limits the number of open connections.
+// wait. Its listeners limit the number of open connections, or free their address without delay.
 package socket
 
 import (

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func connect(t *testing.T) (l net.Listener, here, there net.Conn) {
@@ -60,4 +62,19 @@ func TestConnectionBeyondTheLimitWaitsForAnotherToEnd(t *testing.T) {
 	require.NoError(t, l.Close())
 	_, err = l.Accept()
 	require.ErrorIs(t, err, net.ErrClosed)
+}
+
+func TestCloseFreesTheAddressWhileACopyOfTheListenerIsOpen(t *testing.T) {
+	address := testenv.FreeAddress(t)
+	l, err := Listen(address)
+	require.NoError(t, err)
+	inherited, err := l.(exclusiveListener).Listener.(*net.TCPListener).File()
+	require.NoError(t, err)
+	defer inherited.Close()
+
+	require.NoError(t, l.Close())
+	require.ErrorIs(t, l.Close(), net.ErrClosed)
+	l, err = Listen(address)
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
 }
