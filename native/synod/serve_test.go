@@ -240,12 +240,14 @@ func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 		terms[status.RaftTerm] = true
 	}
 	require.Len(t, terms, 1, "all follow one leader")
-	counts := get(c.addrs[0].client, "/metrics")
+	// A node reports a peer's lag only once it has heard from it, which can take a moment.
 	for _, line := range []string{`grpc_server_handled_total{grpc_code="OK",grpc_method="Put",`,
 		`grpc_server_handling_seconds_count{grpc_method="Put",`, "etcd_server_has_leader 1\n",
 		"etcd_network_client_grpc_received_bytes_total ", `synod_peer_behind_slots{peer="2"} `,
 		"etcd_server_leader_changes_seen_total ", "etcd_debugging_mvcc_keys_total 1\n"} {
-		require.Contains(t, counts, line)
+		c.eventually(line, func() bool {
+			return strings.Contains(get(c.addrs[0].client, "/metrics"), line)
+		})
 	}
 	for _, begun := range []string{"", "PRI * HTTP/2.0\r\n", grpcPreface, "G", "GET /health"} {
 		conn, err := net.DialTimeout("tcp", c.addrs[0].client, waitLimit)

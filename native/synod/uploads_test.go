@@ -81,7 +81,10 @@ func TestBurstOfLargeRequestsStaysWithinTheMemoryLimit(t *testing.T) {
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, got.Kvs[0].Version, served.Load())
 			require.LessOrEqual(t, got.Kvs[0].Version, uploads-refused.Load())
-			require.Zero(t, numberAfter(t, "synod_request_memory_bytes", c.httpGet(1, "/metrics")))
+			// A request's memory may be released after its reply has been sent.
+			c.eventually("all request memory to be released", func() bool {
+				return numberAfter(t, "synod_request_memory_bytes", c.httpGet(1, "/metrics")) == 0
+			})
 		})
 	}
 }
