@@ -107,7 +107,7 @@ func TestProofPassesOnlyOnTheExpectedSolverAnswer(t *testing.T) {
 	for commands, passes := range map[string]bool{"echo unsat": true, "echo unknown": false,
 		"echo timeout": false, "echo '(error)'; echo unsat": false, "echo unsat; exit 1": false} {
 		fake := filepath.Join(t.TempDir(), "z3")
-		require.NoError(t, os.WriteFile(fake, []byte("#!/bin/sh\n"+commands), 0o755))
+		testenv.WriteScript(t, fake, commands)
 		require.Equal(t, passes, proofGoal{expectedAnswer: "unsat"}.check(fake, time.Minute) == nil,
 			commands)
 	}

@@ -17,8 +17,7 @@ func fakePath(t *testing.T, scripts map[string]string) string {
 		require.NoError(t, os.Symlink(Program(t, name), filepath.Join(dir, name)))
 	}
 	for name, script := range scripts {
-		err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755)
-		require.NoError(t, err)
+		WriteScript(t, filepath.Join(dir, name), script+"\n")
 	}
 	return "PATH=" + dir
 }

@@ -208,16 +208,16 @@ func waitForLocks(t *testing.T, client *clientv3.Client, held int64) chan error 
 func TestKeysAreDeletedWithTheirLease(t *testing.T) {
 	t.Parallel()
 	client := serve(t, newReplica(t, nil))
+	requested := time.Now()
 	lease, err := client.Grant(t.Context(), 1)
 	require.NoError(t, err)
 	_, err = client.Put(t.Context(), "a", "1", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
-	granted := time.Now()
 	require.Eventually(t, func() bool {
 		got, err := client.Get(t.Context(), "a")
 		return err == nil && len(got.Kvs) == 0
 	}, time.Minute, 50*time.Millisecond)
-	require.Greater(t, time.Since(granted), 1900*time.Millisecond)
+	require.Greater(t, time.Since(requested), 2*time.Second)
 	left, err := client.TimeToLive(t.Context(), lease.ID)
 	require.NoError(t, err)
 	require.EqualValues(t, -1, left.TTL)

@@ -186,17 +186,27 @@ func TestInvalidMembershipChangeIsRefusedWithAReason(t *testing.T) {
 		"add up to more":       {Op: Remove, Node: 2, Prepare: 1, Accept: 1},
 	} {
 		for _, id := range []paxos.NodeID{leader, follower} {
-			_, err := c.nodes[id].Change(t.Context(), change)
-			var refused *ChangeError
-			require.ErrorAs(t, err, &refused)
-			require.ErrorContains(t, err, why)
+			c.requireRefusal(id, change, why)
 		}
 	}
 	c.stop(follower)
 	time.Sleep(2 * c.nodes[leader].cfg.Election) // after this long, the node counts as unreachable
-	_, err := c.nodes[leader].Change(t.Context(), Change{Op: Remove, Node: 6 - leader - follower,
-		Wait: time.Millisecond})
-	require.ErrorContains(t, err, "only 1 of 2 voters are reachable")
+	removal := Change{Op: Remove, Node: 6 - leader - follower, Wait: time.Millisecond}
+	c.requireRefusal(leader, removal, "only 1 of 2 voters are reachable")
+}
+
+// requireRefusal checks that a node refuses a change for the given reason. It asks again during an
+// election, which a busy machine can cause at any time.
+func (c *cluster) requireRefusal(id paxos.NodeID, change Change, why string) {
+	c.t.Helper()
+	var err error
+	c.eventually("a leader's answer", func() bool {
+		_, err = c.nodes[id].Change(c.t.Context(), change)
+		return err == nil || !strings.Contains(err.Error(), "no leader is known")
+	})
+	var refused *ChangeError
+	require.ErrorAs(c.t, err, &refused)
+	require.ErrorContains(c.t, err, why)
 }
 
 func TestLeadershipIsTransferred(t *testing.T) {

@@ -32,14 +32,13 @@ func TestSnapshotFetchBacksOffWhenStoringFails(t *testing.T) {
 	// A non-empty directory with the file's name makes writing the file fail.
 	obstacle := filepath.Join(c.dir(away), "snapshot.part")
 	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700))
+	begin := time.Now()
 	c.start(away)
 	tries := func() int {
 		return strings.Count(c.logs[away].String(), "cannot store a peer's snapshot")
 	}
-	c.eventually("a try", func() bool { return tries() == 1 })
-	begin := time.Now()
-	c.eventually("a third try", func() bool { return tries() == 3 })
-	require.GreaterOrEqual(t, time.Since(begin), 2*snapshot.RetryPause)
+	c.eventually("a third try", func() bool { return tries() >= 3 })
+	require.GreaterOrEqual(t, time.Since(begin), 3*snapshot.RetryPause)
 	require.NoError(t, os.RemoveAll(obstacle))
 	c.awaitSameState()
 }

@@ -178,14 +178,15 @@ func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	alive := make(chan error, 1)
 	go func() { alive <- keepAlive(keepAliveCtx, n, kept) }()
 	do(t, n, putWithLease("kept", kept))
+	var lastRequested time.Time
 	for id := int64(first); id < first+many; id++ {
+		lastRequested = time.Now()
 		do(t, n, grant(id, 2))
 	}
-	granted := time.Now()
 	do(t, n, putWithLease("gone", first+many-1))
 	leases := func() int { return n.Status().Store.Leases }
 	c.eventually("the leases to end that nobody renews", func() bool { return leases() <= 1 })
-	require.GreaterOrEqual(t, time.Since(granted), 2*time.Second)
+	require.GreaterOrEqual(t, time.Since(lastRequested), 2*time.Second)
 	require.Empty(t, decodeOK(t, must(n.ReadLocal(get("gone")))).KVs)
 
 	c.stop(leader)

@@ -25,13 +25,9 @@ import (
 // command starts the shell.
 func (c *processCluster) prepareWithShell(n int, launcher, command string) {
 	script := filepath.Join(c.t.TempDir(), "synod")
-	text := fmt.Sprintf("#!/bin/sh\n%s=1 exec %s sh -ec '%s; exec \"$0\" \"$@\"' %s \"$@\"\n",
+	text := fmt.Sprintf("%s=1 exec %s sh -ec '%s; exec \"$0\" \"$@\"' %s \"$@\"\n",
 		runAsSynodEnv, launcher, command, os.Args[0])
-	// A child process writes the file. Another test's fork could inherit a descriptor of this one,
-	// and a file that is open for writing cannot be executed.
-	write := exec.Command("install", "/dev/stdin", script)
-	write.Stdin = strings.NewReader(text)
-	require.NoError(c.t, write.Run())
+	testenv.WriteScript(c.t, script, text)
 	c.programs[n-1] = script
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/certs/certstest"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/web"
@@ -448,7 +449,9 @@ func (c *processCluster) embedNode3(env *faultyEnv) (restart func()) {
 	peers := &http.Server{Addr: a.peer, Handler: n.Peers()}
 	page := &http.Server{Addr: a.http, Handler: web.Handler(web.Options{Node: n, AnyHost: true})}
 	for _, s := range []*http.Server{peers, page} {
-		go func() { _ = s.ListenAndServe() }() // a failure shows in the next line
+		l, err := socket.Listen(s.Addr)
+		require.NoError(c.t, err)
+		go func() { _ = s.Serve(l) }() // it returns when the server is closed
 	}
 	c.awaitReady(3)
 	return func() {

@@ -51,9 +51,9 @@ func withMemoryLimit(t *testing.T, program string, mib int) string {
 		testenv.Missing(t, "only Linux limits the memory of a process with ulimit -d")
 	}
 	script := filepath.Join(t.TempDir(), "limited")
-	require.NoError(t, os.WriteFile(script, fmt.Appendf(nil,
-		"#!/bin/sh\nulimit -d %d && GOMEMLIMIT=%dMiB %s=1 exec '%s' \"$@\"\n",
-		2*mib<<10, mib*9/10, runAsSynodEnv, program), 0o700))
+	testenv.WriteScript(t, script, fmt.Sprintf(
+		"ulimit -d %d && GOMEMLIMIT=%dMiB %s=1 exec '%s' \"$@\"\n",
+		2*mib<<10, mib*9/10, runAsSynodEnv, program))
 	return script
 }
 

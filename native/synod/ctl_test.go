@@ -40,10 +40,10 @@ func TestCtlPrintsWhatEtcdctlPrints(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	tool := filepath.Join(t.TempDir(), "ctl")
-	script := fmt.Sprintf("#!/bin/sh\nexec env -i %s=1 GORACE=atexit_sleep_ms=0 PATH=\"$PATH\" "+
+	script := fmt.Sprintf("exec env -i %s=1 GORACE=atexit_sleep_ms=0 PATH=\"$PATH\" "+
 		"ETCDCTL_DIAL_TIMEOUT=1m ETCDCTL_COMMAND_TIMEOUT=1m '%s' ctl \"$@\"\n", runAsSynodEnv,
 		os.Args[0])
-	require.NoError(t, os.WriteFile(tool, []byte(script), 0o755))
+	testenv.WriteScript(t, tool, script)
 	for _, file := range []string{transcriptFile, "testdata/auth.txt"} {
 		c := newLoneNode(t, "--bcrypt-cost", "4")
 		r := &transcriptRunner{t: t, tool: tool, endpoint: c.addrs[0].client}

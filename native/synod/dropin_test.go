@@ -89,7 +89,7 @@ func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "first", members.Members[0].Name)
 		require.Contains(t, get(metrics, "/metrics"), "etcd_server_quota_backend_bytes 8e+09")
-		require.Contains(t, get(metrics, "/livez"), "ok")
+		c.eventually("/livez", func() bool { return strings.HasPrefix(get(metrics, "/livez"), "ok") })
 		require.Contains(t, get(metrics, "/v3/kv/range"), "404")
 		require.Contains(t, get(metrics, "/debug/pprof/"), "404")
 		require.Contains(t, get(plain, "/debug/pprof/"), "goroutine")

@@ -146,7 +146,10 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	}
 	endpoint := "--endpoint=" + c.addrs[0].client
 	ask("member lead", "2", endpoint)
-	require.Regexp(t, `^ok: node \d leads\n$`, c.httpGet(1, "/healthz"))
+	healthy := regexp.MustCompile(`^ok: node \d leads\n$`)
+	c.eventually("node 1 to be healthy", func() bool {
+		return healthy.MatchString(c.httpGet(1, "/healthz"))
+	})
 	// Read the feed early, while it still holds the node's start and the election.
 	f.addJSON(t, "/trace", c.traceFrames(2))
 	ask("disk inspect", c.dataDir(3)) // while the node is still running

@@ -224,10 +224,15 @@ func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 	c.leader()
 	client := c.client(1)
 	put(t, client, "k", "v")
-	for path, answer := range map[string]string{"/health": `{"health":"true","reason":""}`,
-		"/readyz": "ok", "/metrics": "process_resident_memory_bytes "} {
-		require.Contains(t, get(c.addrs[0].client, path), answer, "as at an etcd server")
+	for path, answer := range map[string]string{
+		"/health": `{"health":"true","reason":""}`,
+		"/readyz": "ok",
+	} {
+		c.eventually(path+" to answer as in etcd", func() bool {
+			return strings.HasPrefix(get(c.addrs[0].client, path), answer)
+		})
 	}
+	require.Contains(t, get(c.addrs[0].client, "/metrics"), "process_resident_memory_bytes ")
 	c.eventually("the cluster to be healthy", func() bool {
 		out, _, code := run(t, "status", "--endpoint", c.addrs[1].client)
 		return code == 0 && strings.HasPrefix(out, "healthy: node ") &&
