@@ -147,7 +147,7 @@ func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journa
 	j := &Journal{cfg: cfg, loopTurn: turn, replica: r, summarizer: new(Summarizer)}
 	j.writeJob = base.Job{
 		Kind: base.DiskJob,
-		Work: j.writeAndSync,
+		Work: j.writeIfStillOwn,
 		Done: func() error {
 			j.stopWriting(j.onBatchWritten())
 			return nil
@@ -289,14 +289,18 @@ func (j *Journal) Work() {
 	j.loopTurn.Start(&j.writeJob)
 }
 
-// writeAndSync runs in the background, and writes and syncs the queued records. It removes old
-// segments first, because that may free space for the new records.
-func (j *Journal) writeAndSync() {
+// writeIfStillOwn runs in the background, and writes the batch unless the directory has vanished.
+func (j *Journal) writeIfStillOwn() {
 	if !j.mayWriteOpenFile() {
-		j.writeResult = logWriteResult{skipped: true, err: directoryVanished.err}
+		j.writeResult = logWriteResult{skipped: true}
 		return
 	}
+	j.writeAndSync()
+}
 
+// writeAndSync writes and syncs the queued records. It removes old segments first, because that may
+// free space for the new records.
+func (j *Journal) writeAndSync() {
 	r := logWriteResult{}
 	if j.truncatingUpTo != 0 {
 		r.maxRemovedSlot, r.truncateErr = j.truncateUpTo(j.truncatingUpTo)

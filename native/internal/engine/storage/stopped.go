@@ -182,6 +182,7 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 		r.Tick(0)
 	}
 
+	// The log has just created its file, and checks its directory again when it writes the summary.
 	j.writingBatch = j.pendingBatch
 	j.writeAndSync()
 	if err := j.writeResult.err; err != nil {
