@@ -91,6 +91,9 @@ func TestNodesThatAllDivergeAtOnceRaiseTheAlarmAndStillAnswer(t *testing.T) {
 	c.expectDivergence = true
 	c.startAll()
 	leader := c.leader()
+	// A node that still lagged would diverge in an earlier slot, and would rightly be outvoted.
+	do(t, c.nodes[leader], put("a", "1"))
+	c.awaitSameState()
 	for id, n := range c.nodes {
 		n.machine.mu.Lock()
 		n.machine.store.Apply(put("a", fmt.Sprint("changed at node ", id)), nil)
