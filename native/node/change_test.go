@@ -202,7 +202,8 @@ func (c *cluster) requireRefusal(id paxos.NodeID, change Change, why string) {
 	var err error
 	c.eventually("a leader's answer", func() bool {
 		_, err = c.nodes[id].Change(c.t.Context(), change)
-		return err == nil || !strings.Contains(err.Error(), "no leader is known")
+		return err == nil || !(strings.Contains(err.Error(), "no leader is known") ||
+			strings.Contains(err.Error(), "does not lead any more"))
 	})
 	var refused *ChangeError
 	require.ErrorAs(c.t, err, &refused)

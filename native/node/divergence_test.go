@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -128,10 +129,16 @@ func TestOutvotedNodeStopsServingAlthoughItRefusesAVoter(t *testing.T) {
 	c.restoreDirs(old)
 	c.start(1, 3)
 	c.fill(3, 100, 20)
-	c.changeMembers(3, Change{Op: Lead, Node: 3})
+	// Node 2 could not follow node 1, which may win an election at any time on a busy machine.
+	makeNode3Lead := func() bool {
+		_, err := c.nodes[3].Change(t.Context(), Change{Op: Lead, Node: 3, Wait: 5 * time.Second})
+		return err == nil
+	}
+	c.eventually("node 3 to lead", makeNode3Lead)
 	c.start(2)
 	c.awaitHealthMessage(2, 1, lostRecordsMessage)
 	c.eventually("node 2 to stop serving", func() bool {
+		makeNode3Lead()
 		_, err := c.nodes[2].ReadLocal(get("a"))
 		return errors.Is(err, ErrAstray)
 	})

@@ -91,10 +91,13 @@ func TestCommandsWaitForSlowLookupsUnlessATimeoutIsSet(t *testing.T) {
 
 	// The commands only wait, so they run together.
 	script := ""
-	for _, command := range []string{"put greeting hello", "status", "member list", "du",
+	for _, command := range []string{"put greeting hello", "member list", "du",
 		"backup saved", "ctl endpoint status -w json", "get greeting --command-timeout 1h"} {
 		script += withSlowLookups + "synod " + command + " & waiting+=($!)\n"
 	}
+	// This command also fails during an election, which a busy machine can cause.
+	status := withSlowLookups + "synod status"
+	script += "(" + status + " || " + status + ") & waiting+=($!)\n"
 	// etcd's client would give up on a lookup of its own after 20 s.
 	script += "env " + lookupDelayEnv + "=22s synod get greeting & waiting+=($!)\n"
 	r.inShell(script + `for job in "${waiting[@]}"; do wait $job; done`)

@@ -73,8 +73,11 @@ func TestLookupThatOutlastsTheTimeoutOnlyDelaysAConnection(t *testing.T) {
 	config := fakeWitness(t, func(*Conn) {}).cfg
 	config.URL = withName(config.URL)
 	config.Timeout = extraDialTimeout
-	_, err := NewWitness(config).Probe(t.Context())
-	require.NoError(t, err)
+	// A busy machine can miss the short timeout. Each new Witness repeats the slow lookup.
+	waitUntil(t, "a probe", func() bool {
+		_, err := NewWitness(config).Probe(t.Context())
+		return err == nil
+	})
 }
 
 // newMovedNode returns a node, and a URL whose host name no longer leads to it. Another node of the

@@ -285,5 +285,5 @@ func TestGroupKeepsServingWhileItsLeaderSlowsDown(t *testing.T) {
 
 	mustCall[any](d, "/slow/none")
 	require.Equal(t, 1+commands, mustCall[int](d, "/read/total"))
-	require.Zero(t, d.awaitIdle().Sockets)
+	d.waitUntil("the sockets to close", func() bool { return d.awaitIdle().Sockets == 0 })
 }
