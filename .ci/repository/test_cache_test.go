@@ -16,7 +16,7 @@ func init() { testenv.DisableCache() }
 // each with the reason why Go's cache sees everything that those processes read.
 var cachedDespiteChildren = map[string]string{
 	"native/node":                "it starts only its own test binary",
-	"native/rsm":                 "it builds only a release, and lists only its own imports",
+	"native/rsm":                 "it only builds a release, lists its own imports and runs `true`",
 	"native/synod/internal/play": "it starts only its own binary",
 	"playground/links":           "it starts Node only in `make pin`",
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -127,13 +128,16 @@ func TestBackupDownloadIsLoggedWithItsClient(t *testing.T) {
 	answer, err := client.Get("https://" + c.peers[1] + backup.Path)
 	require.NoError(t, err)
 	require.NoError(t, answer.Body.Close())
-	require.Regexp(t, `op=backup user="?`+own.Certificates[0].Leaf.Subject.CommonName+
-		`"? address=127`, string(testenv.ReadFile(t, log.Name())))
+	require.Equal(t, http.StatusOK, answer.StatusCode)
+	// The log is written in the background.
+	user := own.Certificates[0].Leaf.Subject.CommonName
+	line := regexp.MustCompile(`op=backup user="?` + user + `"? address=127`)
+	c.eventually(func() bool { return line.Match(testenv.ReadFile(t, log.Name())) })
 }
 
 func TestClosedNodeFreesItsPortWhileTheProgramStartsProcesses(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux can shut down a listening socket")
+		testenv.Missing(t, "only Linux can shut down a listening socket")
 	}
 	program := testenv.Program(t, "true")
 	var others sync.WaitGroup
