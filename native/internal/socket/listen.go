@@ -17,7 +17,7 @@ func Listen(address string) (net.Listener, error) {
 // exclusiveListener is a TCP listener that no other process is meant to use.
 type exclusiveListener struct{ net.Listener }
 
-// Close implements net.Listener. A blocked Accept may return another error than net.ErrClosed.
+// Close implements net.Listener. A blocked Accept may return an error other than net.ErrClosed.
 func (l exclusiveListener) Close() error {
 	if raw, err := l.Listener.(*net.TCPListener).SyscallConn(); err == nil {
 		_ = raw.Control(stopListening) // this fails only if the listener is already closed
