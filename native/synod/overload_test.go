@@ -60,5 +60,8 @@ func TestOverloadedNodeNamesItsHeaviestClientAndPassesItsProbes(t *testing.T) {
 	out, _, code := run(t, command...)
 	require.Equal(t, 1, code)
 	require.Contains(t, out, overload.Client)
-	require.Regexp(t, regexp.QuoteMeta(overload.Client)+".*heavy", c.nodes[node-1].log.String())
+	warning := regexp.MustCompile(regexp.QuoteMeta(overload.Client) + ".*heavy")
+	c.eventually("the client's name in the log", func() bool {
+		return warning.MatchString(c.nodes[node-1].log.String())
+	})
 }
