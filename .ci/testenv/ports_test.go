@@ -2,8 +2,6 @@ package testenv
 
 import (
 	"net"
-	"os/exec"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,16 +25,7 @@ func TestPortOfAnotherProgramCannotBeReserved(t *testing.T) {
 }
 
 func TestFreeAddressCanBeUsedWhileOtherTestsStartProcesses(t *testing.T) {
-	program := Program(t, "true")
-	var others sync.WaitGroup
-	t.Cleanup(others.Wait)
-	for range 4 {
-		others.Go(func() {
-			for t.Context().Err() == nil {
-				_ = exec.Command(program).Run()
-			}
-		})
-	}
+	KeepStartingProcesses(t)
 
 	for range 500 {
 		server, err := net.Listen("tcp", FreeAddress(t))

@@ -28,6 +28,7 @@ func TestCampaignResultIsIndependentOfWorkerCount(t *testing.T) {
 }
 
 func TestFuzzerReportsTheLowestFailingSeed(t *testing.T) {
+	testenv.Slow(t)
 	registerBroken(t, "forgetful", func(s productionServer) sim.Process {
 		return diskLosingServer{s}
 	})

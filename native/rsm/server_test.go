@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -136,19 +135,11 @@ func TestBackupDownloadIsLoggedWithItsClient(t *testing.T) {
 }
 
 func TestClosedNodeFreesItsPortWhileTheProgramStartsProcesses(t *testing.T) {
+	testenv.Slow(t)
 	if runtime.GOOS != "linux" {
 		testenv.Missing(t, "only Linux can shut down a listening socket")
 	}
-	program := testenv.Program(t, "true")
-	var others sync.WaitGroup
-	t.Cleanup(others.Wait)
-	for range 4 {
-		others.Go(func() {
-			for t.Context().Err() == nil {
-				_ = exec.Command(program).Run()
-			}
-		})
-	}
+	testenv.KeepStartingProcesses(t)
 
 	config := Config{Dir: t.TempDir(), Node: 1, Peers: map[int]string{1: testenv.FreeAddress(t)}}
 	cfg, err := config.engineConfig()

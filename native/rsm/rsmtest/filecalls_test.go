@@ -22,6 +22,7 @@ func failFileCalls(t *testing.T, activities string, choose calltest.Selection) {
 }
 
 func TestSampleOfFailedFileCallsLosesNothing(t *testing.T) {
+	testenv.Slow(t)
 	failFileCalls(t, "(repair-own|install)", calltest.Sample)
 }
 
