@@ -484,10 +484,12 @@ check: lint
 # `make test` runs these two groups at once. The proof has a low priority, so that it does not
 # starve the tests that use real timers.
 .PHONY: short-tests short-checks proof-if-possible
+# Most tests of these packages start a cluster, a browser or a Worker. `make test-full` runs them.
+short-tests: slow_packages := native/node|playground/tests|wasm/npm
 short-tests:
 	@echo "== Testing the Go packages, while the proof runs in the background"
 	$(built) GOGC=400 RSMTEST_SEEDS=2 go test -short -parallel 8 \
-	  $$(go list $(repository_tests) $(packages) | grep -vE '/(playground/tests|wasm/npm)$$') | \
+	  $$(go list $(repository_tests) $(packages) | grep -vE '/($(slow_packages))$$') | \
 	  grep --text --line-buffered -vF '[no test files]'
 	@echo "== Testing in a browser and in a Worker"
 # The tests of the command and of package rsm have run real clusters. These tests try the other uses
