@@ -135,7 +135,6 @@ func TestBackupDownloadIsLoggedWithItsClient(t *testing.T) {
 }
 
 func TestClosedNodeFreesItsPortWhileTheProgramStartsProcesses(t *testing.T) {
-	testenv.Slow(t)
 	if runtime.GOOS != "linux" {
 		testenv.Missing(t, "only Linux can shut down a listening socket")
 	}
