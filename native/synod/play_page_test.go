@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -10,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
-	"github.com/synodlab/synod/native/internal/socket"
 )
 
 // postAsPage sends a request as the page at that address does, and returns the status.
@@ -38,10 +38,18 @@ func TestNodesRestartedFromTheWebUIKeepTheirData(t *testing.T) {
 		require.Zero(t, n.PID)
 	}
 
-	squatter, err := socket.Listen(nodes[0].Client)
+	squatter, err := net.Listen("tcp", nodes[0].Client)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusConflict, postAsPage(t, p.pageURL, nodes[0].Control+"/restart"))
 	require.NoError(t, squatter.Close())
+	// A process that another test is starting may still hold a copy of the listener.
+	require.Eventually(t, func() bool {
+		conn, err := net.Dial("tcp", nodes[0].Client)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil
+	}, waitLimit, pollInterval)
 
 	for _, n := range nodes {
 		for range 2 {
