@@ -80,6 +80,7 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 	v.Accept = members.Accept()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
+		v.SentBytes += all[i].Stats.Bytes
 		prefix, heard := r.Heard(id)
 		if heard && members.Disk(id) == l.peers.DiskOf(id) {
 			v.Heard = v.Heard.With(id)
@@ -89,6 +90,7 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 		}
 		v.Candidates = v.Candidates.With(id)
 		v.Prefixes[id] = prefix
+		v.RoundTrips[id] = paxos.Time(all[i].RTT)
 		if all[i].RTT <= l.cfg.MaxGoodRoundTrip() {
 			v.Reaches = v.Reaches.With(id)
 		}
@@ -96,18 +98,5 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 	if l.peers.WitnessCondition().Name == "" {
 		v.Reaches |= members.Witnesses()
 	}
-	v.SentBytes, v.ShortestRoundTrip = summarizeTraffic(all)
 	return v
-}
-
-func summarizeTraffic(all []wire.PeerStatus) (sentBytes uint64, shortestRoundTrip paxos.Time) {
-	for i := range all {
-		sentBytes += all[i].Stats.Bytes
-		roundTrip := paxos.Time(all[i].RTT)
-		isMeasured := all[i].Up && roundTrip > 0
-		if isMeasured && (shortestRoundTrip == 0 || roundTrip < shortestRoundTrip) {
-			shortestRoundTrip = roundTrip
-		}
-	}
-	return sentBytes, shortestRoundTrip
 }

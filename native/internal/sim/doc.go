@@ -14,7 +14,8 @@
 // synced. Disks stall and fill up, and state machines apply commands slowly. Links are delayed
 // suddenly or gradually, limited in bandwidth, or cut in one or both directions. Connections are
 // reset, and their handshakes are delayed. Clients overload a node. Members are added, removed and
-// replaced. Replaced disks come back, and two machines claim one node number.
+// replaced. Replaced disks come back, and two machines claim one node number. Some clusters span
+// several sites, with near and far links.
 //
 // Files are damaged in each of the ways that [DamageKinds] lists, on any number of nodes, whether
 // they are running or stopped. A page cache can hide the damage. A random run avoids damage that

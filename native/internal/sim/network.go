@@ -28,11 +28,6 @@ type networkLink struct {
 	busyUntil    time.Duration // when the link will have finished sending its queued data
 }
 
-// addedDelay returns how much longer than usual a message takes.
-func (l *networkLink) addedDelay(now time.Duration) time.Duration {
-	return l.extraDelay + l.slowdown.delayAt(now)
-}
-
 // simTransport implements base.Network with the same guarantees as package wire. Each process dials
 // every peer and sends only on the connections that it dialed. Messages may be lost, but those in
 // the same lane (priority class) arrive in order.
@@ -210,6 +205,7 @@ func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 	}
 
 	c.sentBytes += uint64(size)
+	w.queueAtUplink(from, c.id, size)
 	s.lastArrivalAt[lane] = max(s.lastArrivalAt[lane], leaves+w.messageDelay(from, c.id))
 	w.schedule(s.listener.process, s.lastArrivalAt[lane]-w.now, func() {
 		if !s.delivers() {
@@ -299,12 +295,19 @@ func (t *simTransport) simulatePingTimeout(silent func(dialer paxos.NodeID) bool
 
 // messageDelay returns a random latency for one message.
 func (w *World) messageDelay(from, to paxos.NodeID) time.Duration {
-	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].addedDelay(w.now)
+	longest := w.linkTime(from, to)
+	return w.Between(longest/2, longest) + w.addedDelay(from, to)
+}
+
+// addedDelay returns how much longer than usual a message takes.
+func (w *World) addedDelay(from, to paxos.NodeID) time.Duration {
+	l := &w.links[from][to]
+	return l.extraDelay + l.slowdown.delayAt(w.now) + w.uplinkDelay(from, to)
 }
 
 // roundTripTime returns the mean time of a ping.
 func (w *World) roundTripTime(a, b paxos.NodeID) time.Duration {
-	return w.Plan.LinkTime*3/2 + w.links[a][b].addedDelay(w.now) + w.links[b][a].addedDelay(w.now)
+	return w.linkTime(a, b)*3/2 + w.addedDelay(a, b) + w.addedDelay(b, a)
 }
 
 // refusesDial reports whether a dial is answered with a refusal, as by the kernel of a machine

@@ -31,6 +31,10 @@ type Plan struct {
 	Bandwidth int           // bytes per second on each link; 0 means no limit
 	Loss      int           // on average one frame in Loss is lost; 0 means none
 
+	// Sites holds the site of each node, from 1 to MaxNodes, or 0 for a node that is far from all
+	// others. LinkTime applies between sites, and the links within one are quicker.
+	Sites [paxos.MaxNodes]int
+
 	DiskRate  int           // bytes of commands that a disk writes per second; 0 means no limit
 	ApplyTime time.Duration // how long a state machine takes for each command
 
@@ -44,6 +48,7 @@ type Plan struct {
 	Faults     []string
 	Diverges   bool // after the other faults, the state of one node is corrupted
 
+	uplinkRate        int  // bytes per second that each site can send; 0 means no limit
 	unpaired          bool // see Layout.Unpaired
 	noSchedulerJitter bool // no job is delayed at random, which would drown a measurement in noise
 }
@@ -139,6 +144,9 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 		if seed%11 < 3 {
 			p.Faults = append(p.Faults, slowingLinksFault)
 		}
+		if seed%13 >= 7 && p.LinkTime > nearLinkTime {
+			p.Sites = sitesOf(2 + int(seed%2))
+		}
 		if seed%7 == 3 {
 			p.QuotaBytes = int64(4000 + 12*p.ValueBytes)
 		}
@@ -175,6 +183,9 @@ func (p Plan) String() string {
 	}
 	if p.Priorities != [paxos.MaxNodes]int{} {
 		nodes += fmt.Sprint(", priorities ", p.Priorities[1:p.Nodes+1])
+	}
+	if p.Sites != [paxos.MaxNodes]int{} {
+		nodes += fmt.Sprint(", sites ", p.Sites[1:p.Nodes+1])
 	}
 	if p.AutoReplace > 0 {
 		nodes += fmt.Sprint(", lost disks are replaced after ", p.AutoReplace)

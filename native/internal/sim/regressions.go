@@ -120,7 +120,8 @@ func Regressions() []Regression {
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 },
 		},
 	}, slices.Concat(recoveryRegressionScripts(),
-		leadershipRegressionScripts(), slowLinksRegressionScripts(), failoverRegressionScripts(),
+		leadershipRegressionScripts(), slowLinksRegressionScripts(),
+		siteRegressionScripts(), failoverRegressionScripts(),
 		replacementRegressionScripts(), divergenceRegressionScripts(),
 		oldVoteRegressionScripts())...)
 }

@@ -30,12 +30,12 @@ func (s slowdown) delayAt(now time.Duration) time.Duration {
 	return time.Duration(float64(s.peak) * float64(now-s.beginsAt) / float64(s.peaksAt-s.beginsAt))
 }
 
-// slowLinksAtRandom is a fault that slows down the links of a process. It chooses its own length,
-// because most faults end before a leader would hand over.
+// slowLinksAtRandom is a fault that slows down the links of a process's site. It chooses its own
+// length, because most faults end before a leader would hand over.
 func (w *World) slowLinksAtRandom(p *Process, _ time.Duration) {
 	lasts := min(w.Between(4*time.Second, 15*time.Second), w.Plan.Duration-w.now)
 	peak := Pick(w.Random, w.Plan.Election/4, w.Plan.Election/2, w.Plan.Election, 3*time.Second)
-	w.slowLinks(p.ID(), ^paxos.NodeSet(0), peak, w.Between(0, lasts/2), lasts)
+	w.slowSite(p.ID(), peak, w.Between(0, lasts/2), lasts)
 }
 
 // slowLinks lets the delay between a node and some others grow to peak, in both directions. That

@@ -32,6 +32,7 @@ type World struct {
 
 	machines  [paxos.MaxNodes]*Machine // indexed by node ID; nil for unused IDs
 	links     [paxos.MaxNodes][paxos.MaxNodes]networkLink
+	uplinks   [MaxNodes + 1]time.Duration // when each site will have sent its queued data
 	witness   *inMemoryWitness
 	chosenLog chosenLogChecker
 	operator  simulatedAdminState

@@ -34,7 +34,7 @@ type linkObserver struct {
 func newLinkObserver(election time.Duration) linkObserver {
 	return linkObserver{
 		requiredAdvantage: paxos.Time(base.ScaleTimeout(slowLinksWait, election)),
-		traffic:           trafficMeter{quickRoundTrip: paxos.Time(election / 8)},
+		traffic:           trafficMeter{maxQueueDelay: paxos.Time(election / 8)},
 	}
 }
 

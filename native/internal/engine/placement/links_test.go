@@ -28,6 +28,8 @@ type mesh struct {
 	silent    paxos.NodeSet // their reports do not arrive
 
 	bytesPerSecond uint64 // the rate at which every node sends
+
+	delays [paxos.MaxNodes]time.Duration // a good link's round trip has the greater one of its ends
 }
 
 func newMesh(size int, election time.Duration) *mesh {
@@ -68,9 +70,11 @@ func (m *mesh) viewOf(id paxos.NodeID) *View {
 	v.Heard = v.Heard.Without(id)
 	v.Candidates = v.Heard
 	v.Reaches = m.reaches[id]
-	v.ShortestRoundTrip = paxos.Time(time.Millisecond)
-	if v.Reaches == 0 {
-		v.ShortestRoundTrip = paxos.Time(time.Second)
+	for other := range m.policies {
+		v.RoundTrips[other] = paxos.Time(time.Second)
+		if v.Reaches.Has(other) {
+			v.RoundTrips[other] = paxos.Time(time.Millisecond + max(m.delays[id], m.delays[other]))
+		}
 	}
 	v.Healthy = !m.unhealthy.Has(id)
 	return &v
@@ -224,6 +228,48 @@ func TestLeaderWaitsLongerOnlyIfItsOwnTrafficHasSurged(t *testing.T) {
 			_, took := m.run(time.Hour)
 			require.Equal(t, test.want, took, name)
 		}
+	}
+}
+
+func TestSurgeIsJudgedByTheNormalRoundTripsToAQuorum(t *testing.T) {
+	const usual, long = 5 * time.Second, 2 * time.Minute
+	const far, heavy = 200 * time.Millisecond, 1 << 20
+	for name, test := range map[string]struct {
+		want   time.Duration
+		before func(*mesh) // it is followed by a heavy load
+		load   time.Duration
+	}{
+		"import": {long, func(m *mesh) { m.run(time.Minute) }, time.Second},
+		"import across regions": {long, func(m *mesh) {
+			m.delays[1] = far
+			m.run(time.Minute)
+		}, time.Second},
+		"long import with a short queue": {long, func(m *mesh) {
+			m.run(time.Minute)
+			m.delays[1] = far
+		}, time.Hour},
+		"steady load across regions": {usual, func(m *mesh) { m.delays[1] = far }, 10 * time.Second},
+		"the routes have grown longer": {usual, func(m *mesh) {
+			m.run(time.Minute)
+			m.delays[1] = far
+			m.run(time.Minute)
+		}, 10 * time.Second},
+		"the quorum now needs a distant voter": {usual, func(m *mesh) {
+			m.delays[4], m.delays[5] = far, far
+			m.run(time.Minute)
+			m.slowLink(1, 3)
+		}, 10 * time.Second},
+	} {
+		m := newMesh(5, time.Second)
+		test.before(m)
+		m.bytesPerSecond = heavy
+		m.run(test.load)
+		for id := paxos.NodeID(3); id <= 5; id++ { // node 2 is the leader's neighbor
+			m.slowLink(1, id)
+			m.slowLink(2, id)
+		}
+		_, took := m.run(time.Hour)
+		require.Equal(t, test.want, took, name)
 	}
 }
 

@@ -27,7 +27,9 @@
 //
 // A leader may fill its links itself, as its successor would. It therefore waits 24 times as long
 // while it sends over 64 KiB a second, and over twice as much as when its links were last clear.
-// They are clear while a round trip to some peer takes at most an eighth of an election timeout.
+// They are clear while it reaches a quorum over good links whose round trips exceed their normal
+// ones by at most an eighth of an election timeout. A link's normal round trip is its shortest,
+// which is measured again in every 30 s without such a surge of traffic.
 //
 // The next leader keeps slow links for at least ten election timeouts, and at least 5 s. That pause
 // doubles with each slow leader, up to about 11 minutes by default. It starts over once no leader
@@ -90,8 +92,8 @@ type View struct {
 	Voters          paxos.NodeSet
 	Prepare, Accept int
 
-	SentBytes         uint64     // the total that this node has sent to its peers
-	ShortestRoundTrip paxos.Time // to any connected peer; 0 if none is known
+	SentBytes  uint64                     // the total that this node has sent to its peers
+	RoundTrips [paxos.MaxNodes]paxos.Time // to each of the Candidates; 0 if it is unknown
 
 	Healthy    bool // nothing speaks against this node as the leader, or as a new voter
 	LacksSpace bool // this node is low on disk space, and the others can do without it
