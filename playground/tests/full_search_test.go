@@ -30,13 +30,10 @@ func TestPageFindsAViolationThatTheQuickSearchMisses(t *testing.T) {
 }
 
 // This test runs alone, because its search needs half a minute of CPU time within one wait.
-func TestPageOffersASlowFullSearchBeforeItSaysSafe(t *testing.T) {
+func TestPageFinishesASlowFullSearchWithoutAsking(t *testing.T) {
 	testenv.Soak(t)
 	p := openShared(t, desktop, runWith(t, "disk=n_h,n_a,v_a", "A1 A2 A3"))
 	p.askWhetherItCanGoWrong()
-	p.awaitText(".answer", "Unknown: a quick search found nothing")
-	require.Empty(t, p.accessibilityViolations())
-
-	p.click(".answer", "Run the full search")
 	p.awaitText(".answer", safeAnswer)
+	require.Empty(t, p.accessibilityViolations())
 }

@@ -24,11 +24,6 @@ const SLICE_MS = 5;
 const SEARCH_SLICE_MS = 20;
 const REPORT_MS = 150;
 /**
- * A full search takes a few seconds for this many states. The host then stops it, unless the user
- * has asked for it.
- */
-const UNASKED_CONFIRMATION_STATES = 500_000;
-/**
  * An instance larger than this is replaced before the next run, because its memory never shrinks.
  */
 const HEAVY_BYTES = 256 << 20;
@@ -46,8 +41,6 @@ interface OpenRun {
   laidOut: number;
   done: boolean;
   search: Search | undefined;
-  /** Whether a full search may continue however long it takes. */
-  patient?: boolean;
   /**
    * The run's description as last sent to the page. It is set only if the events come from a live
    * cluster or a file.
@@ -212,9 +205,6 @@ export class Host {
     const ms = now - o.search.began;
     const visited = (at?.states ?? 0) + (at?.confirmation?.states ?? 0);
     const rate = ms > 0 && !at?.judging ? (1000 * visited) / ms : 0;
-    // Stopping ends all searches, so only the last one is left for the user to ask for.
-    const confirmed = explorations.at(-1)?.confirmation?.states ?? 0;
-    if (!o.patient && confirmed > UNASKED_CONFIRMATION_STATES) core.call("stopsearches");
     const describe = o.search.described ? undefined : describeRun(core);
     o.search.described = true;
     this.env.post({
@@ -337,8 +327,6 @@ export class Host {
     open: (core, run: number, which: RunChoice, shape: LayoutOptions, skipCache: boolean) => {
       if (skipCache) this.verdicts.delete(cacheKey(which));
       if (!this.start(core, run, which, shape)) return core.json();
-      // The user has asked to search again, or the caller has set a limit of its own.
-      this.open!.patient = skipCache || Boolean(which.states);
       return { errors: [] };
     },
     /** Opens a feed, whose events come from a live cluster or a file instead of a scenario. */

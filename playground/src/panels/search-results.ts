@@ -71,13 +71,11 @@ export function controls(
         app.openText(text),
       ),
     )}`;
-  return x.stopped ? retryButton(x, () => app.session.repeatSearches()) : nothing;
+  return x.stopped ? retryButton(() => app.session.repeatSearches()) : nothing;
 }
 
-/** The button that repeats a stopped search, and lets it run to its end. */
-export function retryButton(x: Exploration | undefined, retry: () => unknown): TemplateResult {
-  if (x?.confirmation)
-    return button("Run the full search", "Try every run; this can take minutes", retry);
+/** The button that repeats a stopped search. */
+export function retryButton(retry: () => unknown): TemplateResult {
   return button(
     "Search again",
     "Start from the beginning and discard the earlier results",

@@ -42,8 +42,8 @@ export function answerBesideRun(app: SettingsApp, inquiry: Inquiry): TemplateRes
 function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
   const { scenario, stopped, result } = inquiry;
   const search = app.settingsSearch;
-  const retry = (x: Exploration | undefined) => retryButton(x, () => search.ask(true));
-  if (stopped) return unknown(inquiry.progress, true, retry(inquiry.progress));
+  const retry = retryButton(() => search.ask());
+  if (stopped) return unknown(inquiry.progress, true, retry);
   if (result === undefined)
     return progress(
       inquiry.progress,
@@ -51,7 +51,7 @@ function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
     );
   if (typeof result === "string") return html`<p class="bad">The search failed: ${result}.</p>`;
   const copyLink = () => void copySearchLink(app, scenario);
-  return outcome(app, result, copyLink, result.stopped ? retry(result) : nothing);
+  return outcome(app, result, copyLink, result.stopped ? retry : nothing);
 }
 
 export async function copySearchLink(

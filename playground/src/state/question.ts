@@ -142,15 +142,13 @@ function firstViolation(trace: Trace): Answer | undefined {
 
 /**
  * Starts a search of at most `states` states in a new core, which the caller must close. If the
- * search fails, its result is an error message. A limit of 0 selects that of any `explore` line,
- * and a slow full search is then stopped unless `patient` is set.
+ * search fails, its result is an error message. A limit of 0 selects that of any `explore` line.
  */
 export function startSearch(
   cores: Cores,
   text: string,
   states: number,
   onProgress?: (progress: Exploration) => void,
-  patient = false,
 ): { core: Core; result: Promise<Exploration | string> } {
   let finish: (result: Exploration | string) => void;
   const result = new Promise<Exploration | string>((resolve) => (finish = resolve));
@@ -161,7 +159,7 @@ export function startSearch(
     else if (s.stream === "searching") onProgress?.(s.searching.explorations[0]!);
   });
   const which = { text, case: 0, run: 0, control: -1, states };
-  void core.open(which, ANY_LAYOUT, patient).then(({ errors }) => {
+  void core.open(which, ANY_LAYOUT, false).then(({ errors }) => {
     if (errors.length) finish(errors[0]!.text);
   });
   return { core, result };

@@ -41,9 +41,8 @@ export class SettingsSearch {
     return applies ? this.latest : undefined;
   }
 
-  /** Starts the search. A slow full search runs to its end only if `patient` is set. */
-  ask(patient = false): void {
-    this.experiment.withSettings((settings) => void this.search(settings, patient));
+  ask(): void {
+    this.experiment.withSettings((settings) => void this.search(settings));
   }
 
   stop(): void {
@@ -51,14 +50,14 @@ export class SettingsSearch {
     this.close();
   }
 
-  private async search(settings: Settings, patient: boolean): Promise<void> {
+  private async search(settings: Settings): Promise<void> {
     this.close();
     const inquiry: Inquiry = { scenario: searchScenario(settings) };
     const onProgress = (progress: Exploration): void => {
       inquiry.progress = progress;
       this.store.changed();
     };
-    const { core, result } = startSearch(this.cores, inquiry.scenario, 0, onProgress, patient);
+    const { core, result } = startSearch(this.cores, inquiry.scenario, 0, onProgress);
     [this.latest, this.core] = [inquiry, core];
     inquiry.result = await result;
     if (this.core === core) this.close();
