@@ -97,3 +97,14 @@ export function unlistedChanges(options: Options): RuleChange[] {
     .filter(([name, value]) => !name.endsWith("quorum") && !isListed(name, value))
     .map((option) => setting(option.join("=")));
 }
+
+/** Describes an option in the words of the checkboxes that set it. */
+export function changeSentences(name: string, value: string): string[] {
+  const made = RULE_CHANGES.flatMap(([, changes]) => changes).filter((change) =>
+    change.isMade({ [name]: value }),
+  );
+  const ticked = made.reduce<Options>((options, change) => change.toggled(options, true), {});
+  // A link can set a value that no combination of checkboxes gives.
+  const changes = ticked[name] === value ? made : [setting(`${name}=${value}`)];
+  return changes.map((change) => `${change.text}.`);
+}

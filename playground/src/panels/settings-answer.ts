@@ -1,5 +1,5 @@
-// The answer to "Can this go wrong?" for the form's settings. It always says which settings and
-// bounds it is about, because a link may open it without any context.
+// The answer to "Can this go wrong?" for the form's settings. It always says which settings it is
+// about, because a link may open it without any context.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Exploration } from "../engine/abi";
@@ -26,16 +26,17 @@ export function settingsAnswer(app: SettingsApp): TemplateResult | undefined {
   const answer = x?.over ? outcome(app, x, app.copyLink, actions) : progress(x, actions);
   return html`<section class="board answer">
     <div role="status" aria-busy=${!x?.over}>${answer}</div>
-    ${bounds(app)}
+    ${scope(app, x)}
   </section>`;
 }
 
 /** Returns the answer that the page to read shows beside the visitor's run. */
 export function answerBesideRun(app: SettingsApp, inquiry: Inquiry): TemplateResult {
   const isRunning = inquiry.result === undefined && !inquiry.stopped;
+  const result = typeof inquiry.result === "string" ? undefined : inquiry.result;
   return html`<section class="answer">
     <div role="status" aria-busy=${isRunning}>${stateOf(app, inquiry)}</div>
-    ${bounds(app)}
+    ${scope(app, result)}
   </section>`;
 }
 
@@ -64,6 +65,22 @@ export async function copySearchLink(
   else prompt("Your browser blocked the clipboard. Copy this link:", await link);
 }
 
+function scope(app: SettingsApp, x: Exploration | undefined): TemplateResult {
+  const isYes = x?.over && (x.violation || isRunBroken(app));
+  // One failing run settles the question, whatever the search has left out.
+  if (isYes) return html`<p class="settings"><b>Settings:</b> ${describeSettings(app)}</p>`;
+  return bounds(app);
+}
+
+function isRunBroken(app: SettingsApp): boolean {
+  return app.run.state.verdict?.checks.some((check) => check.status === "breaks") ?? false;
+}
+
+export function describeSettings(app: SettingsApp): string {
+  const { settings } = app.experiment.current!;
+  return [quorums(settings.sizes!), ...changedRules(settings)].join(" ");
+}
+
 function bounds(app: SettingsApp): TemplateResult {
   const { settings } = app.experiment.current!;
   const crash = searchScenario(settings).includes(" crashes ");
@@ -71,7 +88,7 @@ function bounds(app: SettingsApp): TemplateResult {
   const onlyProperty = searchScenario(settings).includes("expect safe ");
   return html`<dl>
       <dt>Settings</dt>
-      <dd>${quorums(settings.sizes!)} ${changedRules(settings).join(" ")}</dd>
+      <dd>${describeSettings(app)}</dd>
       <dt>Searched</dt>
       <dd>
         Two proposers, two ballots and two values. Messages may be late, lost or duplicated.
@@ -145,7 +162,7 @@ function outcome(
   if (mistake && (x.complete || !mistake.stalls))
     return libraryFailure(app, x, mistake, html`${retry}${share}`);
   // A run by hand can go beyond the bounds of the search.
-  if (app.run.state.verdict?.checks.some((check) => check.status === "breaks"))
+  if (isRunBroken(app))
     return html`<p class="outcome violated">
         ${icon("broken")}<span>Yes, this run goes wrong.</span>
       </p>
@@ -211,10 +228,13 @@ function libraryFailure(
     else app.session.toast("This scenario could not be loaded. Check your connection.");
   };
   const verdict = stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake.";
-  const search = x.confirmation && !x.complete ? "A quick search" : "The search below";
+  const search = x.confirmation && !x.complete ? "A quick search" : "The search";
+  const [name = "", value = ""] = text.split("=");
+  const { settings } = app.experiment.current!;
+  const rule = changedRules({ ...settings, options: { [name]: value } }).join(" ");
   return html`<p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
     <p>
-      ${search} found no violation, but <code>${text}</code>
+      “${rule}” ${search} found no violation, but this change
       ${stalls ? "can keep a value from being chosen" : "goes wrong"}${needs && ` with ${needs}`}.
       Scenario ${id} from the library shows how, with its own nodes and settings.
     </p>

@@ -5,8 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { ProtocolOption } from "../engine/abi";
-import { ruleSentence } from "../model/deviations";
-import { RULE_CHANGES, type RuleChange, unlistedChanges } from "../model/rule-changes";
+import { changeSentences, RULE_CHANGES, type RuleChange, unlistedChanges } from "../model/rule-changes";
 import { optionOwner, type Settings, type Sizes } from "../model/settings";
 import type { Counterexamples } from "../state/counterexamples";
 import { canStep, canStepProposers, type Experiment } from "../state/experiment";
@@ -144,10 +143,10 @@ function mainRules(protocol: string): typeof MAIN_RULES {
 export function changedRules({ protocol, options }: Settings): string[] {
   return Object.entries(options)
     .filter(([name]) => !name.endsWith("quorum"))
-    .map(([name, value]) => {
+    .flatMap(([name, value]) => {
       const main = mainRules(protocol).find(([n, removed]) => n === name && removed === value);
       if (main) return `Rule removed: ${main[2].toLowerCase()}.`;
-      return `${ruleSentence(`${name}=${value}`) ?? `Option: ${name}=${value}`}.`;
+      return changeSentences(name, value);
     });
 }
 
