@@ -4,7 +4,7 @@
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Screen } from "../state/screens";
-import { overlaid } from "../ui/drawer";
+import { focusDrawer, overlaid } from "../ui/drawer";
 import { iconButton, pageHeader } from "../ui/navigation";
 import { enterStage } from "./stage";
 
@@ -38,7 +38,11 @@ function library(app: App): { isOpen: boolean; toggle(): void } {
   const { drawer, docked } = app.store.state;
   return {
     isOpen: overlaid() ? drawer : docked,
-    toggle: () => (overlaid() ? app.openDrawer(!drawer) : app.store.set({ docked: !docked })),
+    toggle() {
+      if (overlaid()) return app.openDrawer(!drawer);
+      app.store.set({ docked: !docked });
+      focusDrawer(!docked);
+    },
   };
 }
 

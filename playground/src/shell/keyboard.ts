@@ -6,6 +6,7 @@ import type { App } from "../app";
 import { turn } from "../learn/paths";
 import type { ClusterApp } from "../live/cluster";
 import { move, type Unit } from "../model/navigation";
+import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
 import { closeMenu, openMessageList } from "./menu";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
@@ -34,6 +35,7 @@ export function listenKeys(app: ClusterApp): void {
     if (e.defaultPrevented || e.altKey) return;
     // The overview of a real cluster has no playhead to move, and no scenario to edit.
     if (app.cluster.showsOverview && e.key !== "Escape") return;
+    if (e.key !== "Escape" && isForLibrary(app, e)) return typeIntoSearch(e);
     if (e.ctrlKey || e.metaKey) {
       if (!isTyping(e) && handleUndo(app, e)) e.preventDefault();
       return;
@@ -43,6 +45,25 @@ export function listenKeys(app: ClusterApp): void {
     if (isTyping(e)) return;
     if (handleKey(app, e)) e.preventDefault();
   });
+}
+
+/** Whether a key is meant for the library, and so is not a shortcut. */
+function isForLibrary(app: App, e: KeyboardEvent): boolean {
+  const { drawer, staged } = app.store.state;
+  if (staged) return false;
+  if (drawer && overlaid()) return true;
+  // Beside the Workbench, the focus stays on the entry that was opened, whose run gets the keys.
+  const isBrowsing = e.target instanceof Element && e.target.matches("#library :not(.entry)");
+  return isBrowsing && isCharacter(e);
+}
+
+function isCharacter(e: KeyboardEvent): boolean {
+  return /^\S$/u.test(e.key) && !e.ctrlKey && !e.metaKey;
+}
+
+/** Focuses the library's search box, so that the browser types the key's character there. */
+function typeIntoSearch(e: KeyboardEvent): void {
+  if (isCharacter(e) && !isTyping(e)) document.querySelector<HTMLElement>(".find input")?.focus();
 }
 
 /** Whether a key is meant for the focused field or control, and so is not a shortcut. */

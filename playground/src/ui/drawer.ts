@@ -5,11 +5,12 @@ export function overlaid(): boolean {
   return innerWidth < 1100 || document.body.classList.contains("calm");
 }
 
-/** Moves the focus into the library when it covers the page, and back when it closes. */
+/** Moves the focus into the library when it opens, and back when it closes. */
 export function focusDrawer(open: boolean): void {
-  if (!overlaid()) return;
   // On a phone, the library's button is inside a menu that has closed.
   const opener = innerWidth > 700 ? ".library-button" : ".screens > button";
-  const wanted = open ? ".drawer-close" : opener;
+  // On a touch screen, the search box would bring up a keyboard that hides the list.
+  const first = matchMedia("(pointer: coarse)").matches ? ".drawer-close" : ".find input";
+  const wanted = open ? first : opener;
   requestAnimationFrame(() => document.querySelector<HTMLElement>(wanted)?.focus());
 }
