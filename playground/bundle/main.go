@@ -225,7 +225,8 @@ var esbuildTextLoaders = map[string]api.Loader{
 	".md":    api.LoaderText,
 }
 
-var indentPattern = regexp.MustCompile(`\n[ \t]+`)
+// indentPattern matches only spaces. A tab belongs to exported text, such as a Go test.
+var indentPattern = regexp.MustCompile(`\n +`)
 
 // commonModules are small modules that every screen needs. Esbuild would give each its own chunk,
 // because different lazy features import them, and many small files compress badly. They get one
@@ -237,7 +238,7 @@ var commonModules = []string{
 }
 
 // setUpEsbuildShrink is an esbuild plugin that joins commonModules, and strips the indentation from
-// the page's sources. Leading white space is never significant in their HTML templates.
+// the page's sources. Leading spaces are never significant in their HTML templates.
 func setUpEsbuildShrink(b api.PluginBuild) {
 	ours := api.OnLoadOptions{Filter: `[/\\]src[/\\]([\w-]+[/\\])?[\w.-]+\.ts$`}
 	b.OnLoad(ours, func(file api.OnLoadArgs) (api.OnLoadResult, error) {

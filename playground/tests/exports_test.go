@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"go/format"
 	"strings"
 	"testing"
 
@@ -73,6 +74,9 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 	name, code := p.download("Save as a Go test")
 	require.Equal(t, "say_red_b_1_b_test.go", name)
 	require.Contains(t, code, `"P1 proposes \"red; #1 `+"`x`"+`\" with 1\n"`)
+	formatted, err := format.Source([]byte(code))
+	require.NoError(t, err)
+	require.Equal(t, string(formatted), code)
 	name, scenario := p.download("Save the scenario")
 	require.Equal(t, "say-red-b-1-b.synod", name)
 	require.Contains(t, scenario, "P1 proposes "+value+" with 1\n")
