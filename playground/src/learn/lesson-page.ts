@@ -158,7 +158,6 @@ function turns(app: App, here: Place): TemplateResult {
       ${begun ? aid("Start over", () => lessons.restart()) : nothing}
       ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
       ${app.store.state.writing ? nothing : workbenchButton(app)}
-      ${inCourse(here) ? articleLink(app, here) : nothing}
       ${inCourse(here) ? aid("Play the game “Break it”", () => app.deferred!.openGame()) : nothing}
       ${last && path === lessons.paths[0] ? aid("Find the rules in the code", showCode) : nothing}
     </p>
@@ -166,18 +165,11 @@ function turns(app: App, here: Place): TemplateResult {
     ${app.store.state.writing ? nothing : forTeachers(here)}`;
 }
 
-function articleLink({ lessons }: App, { path, page, number }: Place): TemplateResult {
-  // The article has only the main course, and a new reader should see its introduction.
-  const section = path === lessons.paths[0] && number > 0 ? `#${page.name}` : "";
-  return html`<a class="jump" href="paxos.html${section}">Read the course as one article</a>`;
-}
-
 function forTeachers(here: Place): TemplateResult {
   const original = inCourse(here) ? `${here.path.name}.${here.page.name}` : "shared";
   return html`<p class="teachers">
     <span class="quiet">For teachers:</span>
-    <a class="jump" href="#write">Write a lesson</a>
-    <a class="jump" href="#write.${original}">Edit a copy of this one</a>
+    <a class="jump" href="#write.${original}">Edit a copy of this lesson</a>
   </p>`;
 }
 

@@ -121,11 +121,13 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
   const button = (name: string, possible: boolean, action: () => unknown) =>
     html`<button class="act" ?disabled=${!possible}
       @click=${() => enqueue(app, async () => void (await action()))}>${name}</button>`;
+  // A wider screen has this button in its header.
+  const copy = html`<button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>`;
   return html`<div class="run-history" role="group" aria-label="Changes">
     ${hasUndo ? button("Undo", session.canUndo, () => session.undo()) : nothing}
     ${session.canRedo ? button("Redo", true, () => session.redo()) : nothing}
     ${button(...wayBack(app))}
-    <button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>
+    ${narrow.matches ? copy : nothing}
   </div>`;
 }
 
