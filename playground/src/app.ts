@@ -59,6 +59,8 @@ export interface Deferred {
   correctHeading(written: Heading): Heading;
   /** Adds to an event's sentence why its step has chosen or adopted a value, if it has. */
   withReason(sentence: string, event: number): string;
+  /** Whether an event is the violation that the account of a shared run begins with. */
+  statesOutcome(event: number): boolean;
   /** Whether the visitor began this run with "New run". */
   isNewRun(): boolean;
   /** Whether a change in the form of settings has yet to be applied. */

@@ -112,9 +112,26 @@ export function ending(app: App): Part {
   };
   const title = violated ? "What goes wrong" : isOwnRun(app) ? "So far" : "How it ends";
   return html`<p class="ending ${violated ? "alarm" : ""}">
-    <b>${title}:</b> ${text}
+    <b>${title}:</b> ${text} ${violated ? cause(app) : nothing}
     <button class="jump" @click=${watch}>${violated ? "Watch it happen" : "Replay the run"}</button>
   </p>`;
+}
+
+/** States the moment at which a missing rule has let the run fail. */
+function cause(app: App): Part {
+  const moment = isUntouched(app) ? undefined : momentsOf(app).find((m) => m.remedy);
+  if (!moment) return nothing;
+  const lead = hasSeveralChanges(app) ? "One cause" : "The cause";
+  return html`<span class="cause"><b>${lead}:</b> ${causeText(moment)}</span>`;
+}
+
+function causeText({ text, remedy }: Moment): string {
+  return `${text} With the missing rule, ${remedy}`;
+}
+
+/** With several changes, the run might fail even if one of them were undone. */
+function hasSeveralChanges(app: App): boolean {
+  return deviations(app.run.state.describe!).length > 1;
 }
 
 /** On a phone, the account is below the picture, which may have scrolled out of sight. */
@@ -166,12 +183,10 @@ export function moments(app: App): Part {
 
 function remedy(app: App, moment: Moment): Part {
   if (!moment.remedy) return nothing;
-  // With several changes, the run might fail even if this one were undone.
-  const lead =
-    deviations(app.run.state.describe!).length > 1
-      ? "One of the missing rules matters here"
-      : "The missing rule would have prevented the failure here";
-  return html`<p class="remedy"><b>${lead}:</b> ${moment.remedy}</p>`;
+  const text = hasSeveralChanges(app)
+    ? "One of the missing rules matters here."
+    : "The missing rule would have prevented the failure here.";
+  return html`<p class="remedy"><b>${text}</b></p>`;
 }
 
 /** Quotes the original's text on request, clearly apart from this run. */

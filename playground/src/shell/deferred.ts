@@ -44,7 +44,7 @@ import { ballotPanel } from "./lesson-look";
 import { openMenu, openMessageList } from "./menu";
 import { deliver, isBuilding, isNewRun } from "./moves";
 import type { MyRunsApp } from "./my-runs";
-import { fading, leaveButton, readingPage } from "./reading";
+import { fading, leaveButton, readingPage, statesOutcome } from "./reading";
 import { share } from "./share";
 
 export { listen } from "../diagram/pointer";
@@ -171,6 +171,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     whyButton: (event) => whyButton(app, event),
     origin: () => origin(app),
     readingPage: () => readingPage(app),
+    statesOutcome: (event) => statesOutcome(app, event),
     briefAccount: () => briefAccount(app),
     stageAccount: () =>
       html`<small class="account">${codeLabel(app)} ${oncePerRun(app, briefAccount)}</small>`,

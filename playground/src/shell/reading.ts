@@ -5,8 +5,8 @@ import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import { Flag } from "../engine/core.gen";
-import { FAILURE_TITLE } from "../model/failure";
+import { Flag, Kind } from "../engine/core.gen";
+import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import type { Fading } from "../model/faint";
 import { withoutSteps } from "../model/script-edits";
 import type { CompareApp } from "../panels/compare";
@@ -73,6 +73,14 @@ export function readingPage(app: SettingsApp): TemplateResult {
       <p class="quiet about-dots">Faint dots are messages that arrive later, or never.</p>
     </div>
     ${history(app)}`;
+}
+
+/** Whether an event is a violation in the step whose outcome the account begins with. */
+export function statesOutcome(app: SettingsApp, event: number): boolean {
+  const { trace, verdict } = app.run.state;
+  if (!app.store.state.reading || !verdict || isContinued(app)) return false;
+  if (event < 0 || trace.kind(event) !== Kind.Violation) return false;
+  return trace.cause(event) === trace.cause(worstViolation(trace));
 }
 
 /** After a recipient's first move, the buttons appear above the account. */

@@ -107,14 +107,19 @@ export function now(app: App): TemplateResult | typeof nothing {
   const { trace, position, playing } = app.run.state;
   const narrator = app.run.narrator;
   if (!narrator || (trace.count === 0 && hasSearch(app))) return nothing;
-  const i = captioned(app, position);
+  // The account states the outcome, so the caption describes the step that has led to it.
+  const isOutcome = app.deferred?.statesOutcome(captioned(app, position));
+  let shown = position;
+  while (isOutcome && trace.kind(captioned(app, shown)) === Kind.Violation) shown--;
+  const i = captioned(app, shown);
   const idle = app.run.state.source === "cluster" && trace.count === 0;
   const hint = idle ? " Writes and elections will appear here." : "";
-  return html`<p class="happening" aria-live=${playing ? "off" : "polite"}>
+  return html`<p class="happening ${isOutcome ? "at-outcome" : ""}"
+    aria-live=${playing ? "off" : "polite"}>
     ${
       i < 0
         ? html`<span class="when">${time(0)}</span> <span>Nothing has happened yet.${hint}</span>`
-        : html`<span class="when">${time(trace.at(i))}</span> <span>${captionAt(app, position)}
+        : html`<span class="when">${time(trace.at(i))}</span> <span>${captionAt(app, shown)}
           ${app.calm ? nothing : app.deferred?.whyButton(i)}</span>`
     }
   </p>`;
