@@ -157,7 +157,7 @@ reference:
 page-check:
 	@$(check_page)
 
-## package: build the tar.gz, .deb, container image and npm packages in bin/package
+## package: build the tar.gz, .deb, container image, npm package and one-file page in bin/package
 # The executables keep their symbols. Otherwise a scanner would report every vulnerability of a
 # module, even in code that is not linked.
 package:
@@ -290,7 +290,7 @@ mutants:
 mutants-sim:
 	go run ./.ci/mutants -simulators
 
-## firefox: run the page's smoke test in Firefox, which it installs
+## firefox: run the page's smoke tests in Firefox, which it installs
 firefox: bin/page.zip
 	.ci/setup firefox
 	SYNOD_SOAK=1 $(built) go test -count=1 -run InFirefox ./playground/tests
@@ -493,8 +493,9 @@ short-tests:
 	  grep --text --line-buffered -vF '[no test files]'
 	@echo "== Testing in a browser and in a Worker"
 # The tests of the command and of package rsm have run real clusters. These tests try the other uses
-# from end to end: learning and searching in a browser, sharing a link, and embedding in a Worker.
-	$(built) go test -run 'HomePageRuns|PuzzleIsSolved|NewUserFindsAndShares' ./playground/tests
+# from end to end: learning and searching in a browser, sharing a run, and embedding in a Worker.
+	$(built) go test -run 'HomePageRuns|PuzzleIsSolved|NewUserFindsAndShares|SavedPageOpens' \
+	  ./playground/tests
 	$(built) go test -run PackageWorksInWorkerd ./wasm/npm
 short-checks:
 	nice -n 19 $(MAKE) proof-if-possible

@@ -30,6 +30,7 @@ var quickTests = map[string]string{
 	"lesson contents": "TestContentsLeadToThePagesOfTheCourseAndToTheOptionalPaths",
 	"lesson editor":   "TestTeacherWritesALessonAndSendsItAsALink",
 	"presenting":      "TestPresentationRemoteStepsForwardAndBackThroughALesson",
+	"saved pages":     "TestSavedPageOpensOfflineAndSavesItselfAgain",
 	"embedding":       "TestIframeOpensInPresentationMode",
 	"game":            "TestGameLevelCanBePlayedByTappingTheClusterView",
 	"library search":  "TestEnterKeyOpensTheBestMatchOfALibrarySearch",

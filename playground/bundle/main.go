@@ -146,6 +146,10 @@ func buildSite(source, wasm, library, out string) error {
 		return err
 	}
 
+	if err := writeStandalone(source, out); err != nil {
+		return err
+	}
+
 	head, err := preloadLinks(out)
 	if err != nil {
 		return err
@@ -169,13 +173,22 @@ var deferredStyleSheets = []string{
 	"src/learn/lesson-figure.css", "src/shell/reading.css",
 }
 
-// joinStyleSheets concatenates and minifies the named style sheets in dir, and writes the result.
+// joinStyleSheets writes the result of minifyStyleSheets to a file.
 func joinStyleSheets(to, dir string, names []string) error {
+	sheet, err := minifyStyleSheets(dir, names)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, sheet, 0o644)
+}
+
+// minifyStyleSheets concatenates and minifies the named style sheets in dir.
+func minifyStyleSheets(dir string, names []string) ([]byte, error) {
 	var all []byte
 	for _, name := range names {
 		part, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		all = append(all, part...)
 	}
@@ -186,9 +199,9 @@ func joinStyleSheets(to, dir string, names []string) error {
 	})
 	if len(sheet.Errors) > 0 {
 		text := api.FormatMessages(sheet.Errors, api.FormatMessagesOptions{})
-		return fmt.Errorf("%s", strings.Join(text, ""))
+		return nil, fmt.Errorf("%s", strings.Join(text, ""))
 	}
-	return os.WriteFile(to, sheet.Code, 0o644)
+	return sheet.Code, nil
 }
 
 // makeEmptyDir makes out an empty directory.

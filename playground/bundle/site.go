@@ -194,6 +194,9 @@ func writePrecacheList(out, version string) error {
 	}
 	delete(files, serviceWorkerFile) // the browser caches the service worker itself
 	delete(files, "library.json")    // the page uses titles.json and texts.json instead
+	// Only visitors who save a standalone page download these.
+	delete(files, standaloneScriptFile)
+	delete(files, standaloneTemplateFile)
 	list, err := json.Marshal(map[string]any{"version": version, "files": files})
 	if err != nil {
 		return err

@@ -25,6 +25,8 @@ export interface Deferred {
   openHelp(): void;
   /** Opens the Share menu below a button. */
   share(button: HTMLElement): void;
+  copySearchLink(scenario: string): void;
+  copyGameLink(caption: string, link: string): void;
   /** The heading of a run that comes from a live cluster or from a file. */
   traceHeader(): TemplateResult;
   /** The game's panel, if the run is one of its levels. */
@@ -106,7 +108,6 @@ export interface App {
   copyLink(): void;
   /** Returns the link to a scenario, or "" while the link is still being encoded. */
   linkTo(text: string, view: View): string;
-  copyText(text: string): void;
   toggleTheme(): void;
   startEditing(): void;
   /** Opens or closes the library. */

@@ -114,9 +114,8 @@ const app: App = {
     address.put(await encodeTrace(lines, store.run.state.position - 1));
   },
   saveLastMinute: () => void loaded?.views.saveLastMinute(loaded.app),
-  copyLink: () => void loaded?.views.copyRunLink(loaded.app),
+  copyLink: () => loaded?.views.copyRunLink(loaded.app),
   linkTo: (text, view) => address.linkTo(text, view),
-  copyText: (text) => void loaded?.views.copyText(app, text),
   toggleTheme() {
     const theme = otherTheme(store.state.theme);
     applyTheme(theme);

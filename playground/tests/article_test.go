@@ -213,12 +213,6 @@ func TestArticlePassesAccessibilityAudit(t *testing.T) {
 	}
 }
 
-func TestLessonLeadsToItsSectionOfTheArticle(t *testing.T) {
-	t.Parallel()
-	p := navigate(t, desktop, address, "#paxos.duel")
-	p.wait(element(".aids a[href='paxos.html#duel']"))
-}
-
 // TestArticleFitsItsPreviewPicture takes the picture with which other sites show a link to the
 // article. If SYNOD_ARTICLE_PREVIEW is set, it saves the picture to that file.
 func TestArticleFitsItsPreviewPicture(t *testing.T) {

@@ -49,7 +49,8 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 	const value = "\"red; #1 `x`\""
 	text := "title Say \"red\"; <b>#1</b>\nprotocol paxos\nproposers P1\nacceptors A1 A2 A3\n" +
 		"P1 proposes " + value + " with 1\nuntil 1s\nexpect agree\n"
-	p := open(t, desktop, linkOf(t, []byte(text))+"&at=3")
+	address := strings.Replace(address, "127.0.0.1", "page.test", 1) // as on a hosted site
+	p := openAt(t, desktop, address, linkOf(t, []byte(text))+"&at=3")
 	p.do(recordDownloadsJS)
 
 	p.clickShareEntry("Copy embed code")

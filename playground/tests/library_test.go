@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -50,4 +51,18 @@ func TestScenarioLibraryGroupsByTopicAndFiltersBySourceDocument(t *testing.T) {
 	p.wait(`document.querySelector(".find input").value === "livelock" &&
 		document.querySelector(".found .entry b")?.textContent === "L-08"`)
 	require.Subset(t, lin, p.libraryIDs())
+}
+
+func TestTypingInTheLibrarySearchesIt(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, desktop, "#B-14")
+	position := p.position()
+	p.clickOn(element(".library-button"))
+	p.wait(`document.activeElement.matches(".find input")`)
+	p.do(`document.querySelector(".drawer-close").focus()`)
+	p.typeText(kb.ArrowLeft + "paxos")
+	p.wait(`document.querySelector(".find input").value === "paxos"`)
+	p.typeText(kb.Escape)
+	p.wait(`!document.body.matches(".drawer, .staged")`)
+	require.Equal(t, position, p.position())
 }

@@ -2,6 +2,7 @@ package tests
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
@@ -35,8 +36,13 @@ func TestCounterexampleOfARuleIsFiveClicksFromALinkAndCanBeContinued(t *testing.
 	require.Contains(t, p.text(".key-moments"), "P1 proposes tea")
 	require.Empty(t, p.accessibilityViolations())
 	p.change(desktop, namedButton("Watch it go wrong"))
-	p.awaitText(".happening", "Two values were chosen")
-	recipient := p.sendLink(desktop, namedButton("Copy link"))
+	p.wait(element(".at-outcome"))
+	recipient := p.sendLink(desktop, copyButton)
+	small := openShared(t, shortPhone, eval[string](recipient, "location.hash"))
+	small.wait(fullyVisible(".ending:has(.cause)"))
+	for _, page := range []*tab{recipient, small} {
+		require.Equal(t, 1, strings.Count(page.visibleText(), "Two values were chosen"))
+	}
 	require.Contains(t, recipient.text(".key-moments"), "keeps its own value")
 	require.Contains(t, recipient.text(".deviations"), "does not adopt")
 	require.Contains(t, recipient.text(".cause"), "P2 would have proposed tea")

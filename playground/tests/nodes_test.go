@@ -44,7 +44,11 @@ func synodCommand(t *testing.T) string {
 		return program
 	}
 	program := t.TempDir() + "/synod"
-	output, err := exec.CommandContext(t.Context(), "go", "build", "-o", program,
+	// The command must embed the page under test, and not the released one.
+	overlay := program + ".json"
+	replacement := fmt.Appendf(nil, `{"Replace": {"../released/page.zip": %q}}`, archive)
+	require.NoError(t, os.WriteFile(overlay, replacement, 0o600))
+	output, err := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlay, "-o", program,
 		"../../native/synod").CombinedOutput()
 	require.NoError(t, err, string(output))
 	return program

@@ -66,7 +66,7 @@ func preventAndSend(t *testing.T, v viewport, action, change string) {
 	p := openShared(t, v, "#B-14")
 	p.change(v, pillJS("accept(0, v0)"), menuEntry(action))
 	p.wait(fullyVisible(".run-history") + " && " + fullyVisible(".cluster-view"))
-	recipient := p.sendLink(v, namedButton("Copy link"))
+	recipient := p.sendLink(v, control("Copy link"))
 	for _, page := range []*tab{p, recipient} {
 		page.awaitText(".changes", "accept(0, v0) from P0 to a3 "+change)
 		require.Contains(t, page.text(".ending"), "Only v1 is chosen")

@@ -95,8 +95,10 @@ func findAndShareQuorums(t *testing.T, v viewport) {
 		{unsafe, unsafeAnswer, "Of 4 acceptors, 2 must promise and 2 must accept"},
 	} {
 		p = open(t, v, c[0])
-		for _, text := range []string{c[1], c[2], "two ballots", "One node may crash", "Left out"} {
-			p.awaitText(".answer", text)
+		p.awaitText(".answer", c[1])
+		p.awaitText(".answer", c[2])
+		for _, bound := range []string{"two ballots", "One node may crash", "Left out"} {
+			require.Equal(t, c[0] == safe, strings.Contains(p.text(".answer"), bound), bound)
 		}
 		p.wait(fullyVisible(".answer .outcome"))
 	}
@@ -186,6 +188,7 @@ func TestKnownMistakeLeadsToItsCounterexample(t *testing.T) {
 	p.clickOn(`document.querySelector("#rule-menu summary")`)
 	p.choose("adopt", "lowest")
 	p.awaitText(".answer .violated", "known mistake")
+	require.NotContains(t, p.text(".answer"), "=")
 	p.settle()
 
 	p = openShared(t, phone, eval[string](p, "location.hash"))

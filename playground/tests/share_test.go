@@ -51,7 +51,7 @@ func TestCopyingAShareLinkTellsTheUserWhoCanOpenIt(t *testing.T) {
 	p := open(t, desktop, "#L-08")
 	p.keepToasts()
 	p.clickOn(copyButton)
-	p.awaitToast("It opens L-08 from the library. This page is only on your computer")
+	p.awaitToast("It opens L-08 from the library. It works only on your computer")
 	require.Equal(t, address+"/#L-08", p.clipboardText())
 	p.clickOn(toastButton("Copy the full link"))
 	p.awaitToast("It holds the whole run in")
@@ -122,4 +122,12 @@ func TestURLUpdateIsRetriedWhenTheBrowserRefusesIt(t *testing.T) {
 	require.NotContains(t, eval[string](p, `location.hash`), "&at="+strconv.Itoa(event)+"&")
 	p.do(`window.refuses = false`)
 	p.wait(`location.hash.includes("&at=` + strconv.Itoa(event) + `&")`)
+}
+
+func TestLocalPageOffersNothingThatNeedsAPublicLink(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, desktop, "#B-14")
+	p.clickOn(element(".share"))
+	p.awaitText(".menu", savePageEntry)
+	require.NotRegexp(t, "QR|embed", p.text(".menu"))
 }

@@ -90,8 +90,8 @@ func launchBrowser(chromium, data string) (stop func(), err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(data),
 		// Each tab has its own window. Keep Chromium from loading internal pages for each window's
-		// invisible toolbar.
-		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,"+
+		// invisible toolbar. A test's scripts reach a sandboxed frame only in the tab's own process.
+		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,IsolateSandboxedIframes,"+
 			"WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,PreloadTopChromeWebUI"),
 		// Tests use this host name to load the page in an insecure context, where fewer browser
 		// APIs are available.

@@ -219,7 +219,7 @@ func TestStaticSiteWorksOfflineAndNeverMixesCachedVersions(t *testing.T) {
 	p.clickDecision(desktop, "Start the exercise")
 	p.runBallot(desktop)
 	p.awaitText(".goal", "without a mistake")
-	p.tap(desktop, control("Write a lesson"))
+	p.do(`location.hash = "#write"`)
 	p.awaitText(".writer-checks", "All checks pass")
 	p.appendToTitle(desktop, " offline")
 	p.awaitText("h1", "offline")

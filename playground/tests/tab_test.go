@@ -79,6 +79,14 @@ func navigate(t testing.TB, v viewport, origin, fragment string) *tab {
 // navigateWith opens a tab that runs a script before each page.
 func navigateWith(t testing.TB, v viewport, origin, fragment, script string) *tab {
 	t.Helper()
+	p := newTab(t, v, origin, script)
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin+"/"+fragment)))
+	return p
+}
+
+// newTab opens a blank tab, which may load only from origin. That can also be the URL of a file.
+func newTab(t testing.TB, v viewport, origin, script string) *tab {
+	t.Helper()
 	p := &tab{t: t, origin: origin}
 	ctx, leave := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(),
 		chromedp.WithListener(p.recordEvent))
@@ -88,8 +96,7 @@ func navigateWith(t testing.TB, v viewport, origin, fragment, script string) *ta
 	prepare := chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		return addInitScript(ctx, t, script)
 	})
-	require.NoError(t,
-		chromedp.Do(ctx, p.emulateViewport(v), prepare, chromedp.Navigate(origin+"/"+fragment)))
+	require.NoError(t, chromedp.Do(ctx, p.emulateViewport(v), prepare))
 	return p
 }
 
@@ -152,8 +159,8 @@ func (p *tab) checkErrorsAndRequests() {
 	defer p.mu.Unlock()
 	require.Empty(p.t, p.consoleErrors)
 	for _, url := range p.requests {
-		own := strings.HasPrefix(url, p.origin+"/") || strings.HasPrefix(url, "blob:"+p.origin) ||
-			strings.HasPrefix(url, "data:")
+		own := strings.HasPrefix(url, p.origin+"/") || url == p.origin ||
+			strings.HasPrefix(url, "blob:") || strings.HasPrefix(url, "data:")
 		require.True(p.t, own, "asked %s", url)
 	}
 }

@@ -36,8 +36,7 @@ func (p *tab) appendToTitle(v viewport, text string) {
 func TestTeacherWritesALessonAndSendsItAsALink(t *testing.T) {
 	t.Parallel()
 	const markup = "<img src=x onerror=alert(1)>"
-	p := open(t, desktop, "#learn")
-	p.tap(desktop, control("Write a lesson"))
+	p := open(t, desktop, "#write")
 	p.awaitText(".writer-checks", "All checks pass")
 	p.appendToTitle(desktop, markup+"\nHidden: Oslo2")
 	p.awaitText(".writer-checks .error", "Line 2")
@@ -108,7 +107,7 @@ func TestCopyingABuiltInLessonKeepsTheOriginalAndOtherDrafts(t *testing.T) {
 		p.awaitText("h1", "of mine")
 		p.do(`location.hash = "#learn"`)
 		p.awaitText("h1", firstLesson(t).Title)
-		p.tap(v, control("Edit a copy of this one"))
+		p.tap(v, control("Edit a copy of this lesson"))
 		p.awaitText(".outside", "Not part of")
 		require.Equal(t, firstLesson(t).Title, p.text("h1"))
 		require.Contains(t, p.text(".writer-tools"), "of mine")

@@ -242,10 +242,11 @@ func diagramDimension(i uint32) uint32 {
 
 // exportDiagramSVG draws the open run or external trace as SVG, with the labels and the level of
 // detail of the current layout. The input has three lines: the link to embed in the image, and the
-// title and explanation of a run. The page supplies those, because only it has the library.
+// title and explanation of a run. The page supplies those, because only it has the library. Only
+// the given number of events is drawn, unless that is 0.
 //
 //go:wasmexport svg
-func exportDiagramSVG(n uint32) uint32 {
+func exportDiagramSVG(n, events uint32) uint32 {
 	if session.simulation == nil && session.externalTrace == nil {
 		return setErrorResult(notFoundError("no run is open"))
 	}
@@ -259,7 +260,7 @@ func exportDiagramSVG(n uint32) uint32 {
 		options.Words = messageLabels("")
 	}
 	link, heading, _ := strings.Cut(inputText(n), "\n")
-	picture := &diagram.SVG{Link: link}
+	picture := &diagram.SVG{Link: link, To: int(events)}
 	if session.simulation != nil {
 		picture.Title, picture.About, _ = strings.Cut(heading, "\n")
 	}

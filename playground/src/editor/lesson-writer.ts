@@ -3,8 +3,7 @@
 
 import type { App } from "../app";
 import type { Chapter, Offers } from "../engine/abi";
-import { fetchCompressed } from "../engine/load";
-import { fileURL } from "../engine/site";
+import { fetchFile } from "../engine/site";
 import { type ParsedLesson, type Path, type Place, place } from "../state/course";
 import { type Draft, Drafts } from "../state/drafts";
 import { type EditorView, edit, selectRange, show } from "./editor";
@@ -56,7 +55,7 @@ export class Writer {
   /** Starts a draft from a page of the course. */
   async copy({ path, number }: Place): Promise<void> {
     try {
-      const texts: string[] = await (await fetchCompressed(fileURL("lesson-texts.json"))).json();
+      const texts: string[] = await (await fetchFile("lesson-texts.json")).json();
       this.open(copyOfPage(texts[this.app.lessons.paths.indexOf(path)]!, number));
     } catch {
       this.app.session.toast("That page could not be loaded. Check your connection.");

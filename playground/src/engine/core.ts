@@ -197,8 +197,10 @@ export class Core {
   reference(): Promise<Chapter[]> {
     return this.ask("reference");
   }
-  svg(link: string, title: string, about: string): Promise<string> {
-    return this.ask("svg", link, title, about);
+
+  /** Draws the first `events` events of the open run, or all of them if that is 0. */
+  svg(link: string, title: string, about: string, events = 0): Promise<string> {
+    return this.ask("svg", link, title, about, events);
   }
 
   /** Calls an operation on a live run, which advances with the page's clock. See live.ts. */

@@ -5,7 +5,7 @@ import type { Answer, Stream } from "./abi";
 import { Core } from "./core";
 import type { FromCore, ToCore } from "./hosts";
 import { UNCOMPRESSED } from "./load";
-import { fileURL, isUncompressed, trusted } from "./site";
+import { fileURL, isUncompressed, standalone, trusted } from "./site";
 
 interface Waiting {
   resolve(value: unknown): void;
@@ -72,7 +72,8 @@ let started: Cores | undefined;
 export function pageCores(): Cores {
   // The URL is fixed, so the Trusted Types policy can safely allow it.
   started ??= new Cores(
-    new Worker(trusted(fileURL("worker.js") + (isUncompressed() ? UNCOMPRESSED : ""))),
+    standalone?.startWorker() ??
+      new Worker(trusted(fileURL("worker.js") + (isUncompressed() ? UNCOMPRESSED : ""))),
   );
   return started;
 }

@@ -423,8 +423,8 @@ export class Host {
       core.call("reference");
       return core.json();
     },
-    svg(core, link: string, title: string, about: string) {
-      core.call("svg", core.input([link, title, about].join("\n")));
+    svg(core, link: string, title: string, about: string, events: number) {
+      core.call("svg", core.input([link, title, about].join("\n")), events);
       return core.out();
     },
   };

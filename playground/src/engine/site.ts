@@ -1,13 +1,50 @@
 // Locates the files of this version of the page, and registers the service worker for offline use.
 
-/** The browser's service worker API. It is undefined over plain HTTP, except on localhost. */
-const workers = navigator.serviceWorker as ServiceWorkerContainer | undefined;
+import { fetchCompressed } from "./load";
+
+/** The parts of a page that was saved as one file, which take the place of a server. */
+export interface Standalone {
+  /** The files by name, as the document holds them. */
+  files: Map<string, string>;
+  open(name: string): Response;
+  startWorker(): Worker;
+}
+
+export let standalone: Standalone | undefined;
+
+export function setStandalone(parts: Standalone): void {
+  standalone = parts;
+}
+
+const workers = serviceWorkers();
+
+/** Returns the service worker API. It is undefined over plain HTTP, except on localhost. */
+function serviceWorkers(): ServiceWorkerContainer | undefined {
+  try {
+    return navigator.serviceWorker;
+  } catch {
+    return undefined; // a sandboxed frame may not even read the property
+  }
+}
 
 const script = document.querySelector<HTMLScriptElement>("script[src]")?.src ?? document.baseURI;
 
 /** Returns the URL of one of the page's files, with the same version query as the main script. */
 export function fileURL(name: string): string {
   return new URL(name + new URL(script).search, document.baseURI).href;
+}
+
+/** Fetches one of the page's files. */
+export async function fetchFile(name: string): Promise<Response> {
+  return standalone?.open(name) ?? fetchCompressed(fileURL(name), fetch, isUncompressed());
+}
+
+/**
+ * Returns this page's address with another fragment. In a frame that was filled with `srcdoc`, a
+ * fragment alone would refer to the surrounding page.
+ */
+export function addressOf(fragment: string): string {
+  return location.href.split("#")[0] + fragment;
 }
 
 /** Whether the server sent the page's script uncompressed, and so probably compresses nothing. */

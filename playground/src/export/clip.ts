@@ -28,6 +28,30 @@ const LAST_FRAME_MS = 2500;
 /** The palette is made from this many frames. */
 const SAMPLES = 6;
 
+/** A still is legible on a phone at this size. */
+const STILL = { width: 480, height: 440 };
+
+const ignore = () => undefined;
+const INERT = {
+  reducedMotion: false,
+  selected: undefined,
+  verb: ignore,
+  onNode: ignore,
+  onMessage: ignore,
+};
+
+/** Draws one moment of a cluster as a PNG. */
+export async function clusterStill(cluster: Cluster): Promise<Blob | undefined> {
+  const box = document.createElement("div");
+  render(clusterView(cluster, arrange(cluster, STILL), { ...INERT, resting: true }), box);
+  const image = await imageOf(box.firstElementChild!, STILL, imageStyles());
+  const c = newCanvas(STILL, 2);
+  c.fillStyle = inks().paper;
+  c.fillRect(0, 0, STILL.width, STILL.height);
+  c.drawImage(image, 0, 0, STILL.width, STILL.height);
+  return new Promise((done) => c.canvas.toBlob((png) => done(png ?? undefined)));
+}
+
 /** Records a clip. `progress` gets the fraction that is done, and may throw to cancel. */
 export async function record(footage: Footage, progress: (done: number) => void): Promise<Blob> {
   const steps = Math.floor(Math.min(footage.length, LONGEST_MS) / FRAME_MS);
@@ -56,18 +80,10 @@ function camera(footage: Footage): (time: number) => Promise<ImageData> {
   c.translate(0, HEADING);
   const styles = imageStyles();
   const box = document.createElement("div");
-  const ignore = () => undefined;
-  const inert = {
-    reducedMotion: false,
-    selected: undefined,
-    verb: ignore,
-    onNode: ignore,
-    onMessage: ignore,
-  };
   return async (time) => {
     const { cluster, caption } = await footage.before(time);
     render(
-      clusterView(cluster, arrange(cluster, PICTURE), { ...inert, resting: time === 0 }),
+      clusterView(cluster, arrange(cluster, PICTURE), { ...INERT, resting: time === 0 }),
       box,
     );
     drawStill(c, await imageOf(box.firstElementChild!, PICTURE, styles), PICTURE, caption);

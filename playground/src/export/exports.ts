@@ -3,51 +3,57 @@
 import { html, svg } from "lit-html";
 import encodeQR from "qr";
 import type { App } from "../app";
-import { edgeBase } from "../state/screens";
-import { audienceNotice, copy } from "../ui/clipboard";
+import { edgeBase, isLocal } from "../state/screens";
+import { audienceNotice, copy, SAVE_PAGE } from "../ui/clipboard";
 import { Dialog } from "../ui/dialog";
 import { download, nameOf, save } from "../ui/download";
-import type { Footage } from "./clip";
+import { clusterStill, type Footage } from "./clip";
 import { frame, goTest, mermaid } from "./formats";
 import { clusterOnScreen, type Painting, savePNG, stacked } from "./png";
 import { saveClip } from "./save-clip";
+import { saveWebPage } from "./web-page";
 
 // Play has a menu of its own, with these exports.
-export { clusterOnScreen, saveClip, savePNG };
+export { clusterOnScreen, clusterStill, saveClip, savePNG, saveWebPage };
 
 /** A QR code with more characters is too fine for a phone's camera. */
 const MAX_QR_LENGTH = 1200;
 /** Cloudflare accepts URLs of up to 16 KB. */
 const MAX_EDGE_URL_LENGTH = 16_000;
 
-/** The parts of the page that exported pictures and clips reproduce. */
+/** The parts of the page that the exports reproduce. */
 interface Shown {
   sentence(): string;
   diagrams(): Painting[];
   footage(): Footage;
+  savePage(): void;
 }
 
 /** Opens the menu of exports for the displayed run, below a button. */
 export function openShare(app: App, button: HTMLElement, shown: Shown): void {
   const { source } = app.run.state;
   const { left, bottom } = button.getBoundingClientRect();
-  const items: [string, () => void][] = [
-    ["Save as PNG", () => attempt(app, () => saveScreen(app, shown))],
-    ["Save as SVG", () => saveSVG(app)],
-    ["Copy as Mermaid", () => attempt(app, copyMermaid)],
-  ];
-  if (source !== "cluster" && edgeBase())
-    items.unshift(
+  const hasLink = source !== "cluster";
+  const items: [string, () => void][] = [];
+  if (hasLink) items.push(["Copy link", () => app.copyLink()], [SAVE_PAGE, shown.savePage]);
+  // Neither another site nor a phone can open a link to this computer.
+  if (hasLink && !isLocal(app.address.base))
+    items.push(
+      ["Copy embed code", () => attempt(app, copyFrame)],
+      ["Show a QR code", () => void showQR(app)],
+    );
+  if (hasLink)
+    items.push(["Save a clip (GIF)", () => attempt(app, async () => saveClip(shown.footage()))]);
+  if (hasLink && edgeBase())
+    items.push(
       ["Copy link with a preview", () => attempt(app, copyPreview)],
       ["Copy picture for a README", () => attempt(app, copyMarkdown)],
     );
-  if (source !== "cluster")
-    items.unshift(
-      ["Copy link", () => app.copyLink()],
-      ["Copy embed code", () => attempt(app, copyFrame)],
-      ["Show a QR code", () => void showQR(app)],
-      ["Save a clip (GIF)", () => attempt(app, async () => saveClip(shown.footage()))],
-    );
+  items.push(
+    ["Save as PNG", () => attempt(app, () => saveScreen(app, shown))],
+    ["Save as SVG", () => saveSVG(app)],
+    ["Copy as Mermaid", () => attempt(app, copyMermaid)],
+  );
   if (source === "text")
     items.push(
       ["Save as a Go test", () => attempt(app, saveGoTest)],
@@ -70,7 +76,7 @@ function titleOf(app: App): string {
 }
 
 /**
- * Returns the shortest link to the displayed run, or "" for a live cluster. It throws if the run is
+ * Returns the shortest link to the displayed run, or "" if there is none. It throws if the run is
  * a trace that is too large for a link.
  */
 async function linkOf(app: App): Promise<string> {
@@ -80,7 +86,8 @@ async function linkOf(app: App): Promise<string> {
     await app.session.runTyped();
     await app.address.write();
   }
-  return app.address.base + (app.store.state.short || app.address.fragment);
+  const { base } = app.address;
+  return base && base + (app.store.state.short || app.address.fragment);
 }
 
 /** Like linkOf, but returns "" on failure, because an image can be exported without a link. */

@@ -24,7 +24,7 @@ export function frame(link: string, title: string): string {
   );
 }
 
-function escapeHTML(text: string): string {
+export function escapeHTML(text: string): string {
   return text.replace(/[&"<>]/g, (c) => `&#${c.charCodeAt(0)};`);
 }
 
@@ -73,6 +73,7 @@ function escapeMermaid(text: string): string {
 
 /** Returns a Go test file that runs a scenario and fails if its expectations are not met. */
 export function goTest(text: string, title: string, link: string): string {
+  const comment = link && `// View this run at ${link.replace(/\s/g, "")}\n`;
   return `package synod
 
 import (
@@ -81,8 +82,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// View this run at ${link.replace(/\s/g, "")}
-func Test${goName(title)}(t *testing.T) {
+${comment}func Test${goName(title)}(t *testing.T) {
 	f, err := scenario.Parse("run.synod", text${goName(title)}, scenario.Known())
 	if err != nil {
 		t.Fatal(err)

@@ -206,7 +206,7 @@ function result(app: GameApp, level: Level, steps: number): TemplateResult {
  */
 function share(app: GameApp, name: string, caption: string, text: string): TemplateResult {
   const link = app.linkTo(text, parseGame(text)?.steps.length ? { at: -1 } : {});
-  return button(name, () => app.copyText(`${caption} ${link}`), !link);
+  return button(name, () => app.deferred!.copyGameLink(caption, link), !link);
 }
 
 const faults: [RegExp, string][] = [

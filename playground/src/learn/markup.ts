@@ -2,12 +2,20 @@
 
 import { html, type TemplateResult } from "lit-html";
 
+/** Matches a marked span. An asterisk between spaces is a multiplication sign. */
+const SPAN = /(\*+[^*\s](?:[^*]*[^*\s])?\*+|`[^`]+`)/g;
+const MARKS = /^[*`]+|[*`]+$/g;
+
+/** Returns a line as plain text. */
+export function unmarked(text: string): string {
+  return text.replace(SPAN, (span) => span.replace(MARKS, ""));
+}
+
 /** Renders a line in which asterisks mark a term or a button, and backticks mark code. */
 export function marked(text: string): (string | TemplateResult)[] {
-  // An asterisk between spaces is a multiplication sign.
-  return text.split(/(\*+[^*\s](?:[^*]*[^*\s])?\*+|`[^`]+`)/).map((part, i) => {
+  return text.split(SPAN).map((part, i) => {
     if (i % 2 === 0) return part;
-    const inner = part.replace(/^[*`]+|[*`]+$/g, "");
+    const inner = part.replace(MARKS, "");
     return part.startsWith("`")
       ? html`<code translate="no">${inner}</code>`
       : html`<b>${inner}</b>`;

@@ -2,6 +2,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { addressOf } from "../engine/site";
 import type { Path } from "../state/course";
 
 /** Lists the paths (sequences of lesson pages) at the end of the library. */
@@ -11,7 +12,7 @@ export function pathList(app: App): TemplateResult | typeof nothing {
   return html`<ul class="paths" aria-label="Paths">
     ${pathGroups(app)}
     <li>
-      <button class="entry" @click=${() => location.assign("#write")}>
+      <button class="entry" @click=${() => location.assign(addressOf("#write"))}>
         <b>+</b><span>Write your own lesson</span>
       </button>
     </li>

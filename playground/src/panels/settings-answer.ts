@@ -3,14 +3,12 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Exploration } from "../engine/abi";
-import { encode, withChecksum } from "../engine/link";
 import { statesOf } from "../engine/verdict";
 import { describedFailure, fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
 import { knownMistake, type Mistake } from "../model/mistakes";
 import { type Sizes, searchScenario } from "../model/settings";
 import { textOf } from "../state/catalog";
 import type { Inquiry } from "../state/settings-search";
-import { audienceNotice, copy } from "../ui/clipboard";
 import { icon } from "../ui/icons";
 import { button, controls, explorations, formatCount, retryButton } from "./search-results";
 import { changedRules, type SettingsApp } from "./settings-form";
@@ -51,18 +49,8 @@ function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
       button("Stop", "End the search", () => search.stop()),
     );
   if (typeof result === "string") return html`<p class="bad">The search failed: ${result}.</p>`;
-  const copyLink = () => void copySearchLink(app, scenario);
+  const copyLink = () => app.deferred!.copySearchLink(scenario);
   return outcome(app, result, copyLink, result.stopped ? retry : nothing);
-}
-
-export async function copySearchLink(
-  { address, session }: SettingsApp,
-  scenario: string,
-): Promise<void> {
-  const link = encode(scenario).then((fragment) => address.base + withChecksum(fragment));
-  if (await copy(link))
-    session.toast(`Link copied. It repeats this search. ${audienceNotice(address.base)}`, 8000);
-  else prompt("Your browser blocked the clipboard. Copy this link:", await link);
 }
 
 function scope(app: SettingsApp, x: Exploration | undefined): TemplateResult {

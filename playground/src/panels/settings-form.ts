@@ -5,7 +5,12 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { ProtocolOption } from "../engine/abi";
-import { changeSentences, RULE_CHANGES, type RuleChange, unlistedChanges } from "../model/rule-changes";
+import {
+  changeSentences,
+  RULE_CHANGES,
+  type RuleChange,
+  unlistedChanges,
+} from "../model/rule-changes";
 import { optionOwner, type Settings, type Sizes } from "../model/settings";
 import type { Counterexamples } from "../state/counterexamples";
 import { canStep, canStepProposers, type Experiment } from "../state/experiment";

@@ -2,6 +2,7 @@
 
 import type { Core } from "../engine/core";
 import { decode, encode, isCanonical, withChecksum } from "../engine/link";
+import { addressOf } from "../engine/site";
 import { PLAY } from "../state/screens";
 import type { LiveRun } from "./live-run";
 import { Script } from "./script";
@@ -38,7 +39,7 @@ export class Address {
     const before = location.hash;
     const fragment = this.run.frame && (await this.fragment(PLAY));
     // The visitor may have followed a link while the text was being compressed.
-    if (fragment && location.hash === before) history.replaceState(OWN, "", fragment);
+    if (fragment && location.hash === before) history.replaceState(OWN, "", addressOf(fragment));
   }
 
   saveSoon(): void {

@@ -46,7 +46,7 @@ export function instruction(play: Controller): TemplateResult {
   </section>`;
 }
 
-function story({ run }: Controller): string {
+export function story({ run }: Controller): string {
   const actions = retell(run.script.before(run.at));
   return actions ? `In this shared run, somebody ${actions}.` : "Somebody shared this run.";
 }

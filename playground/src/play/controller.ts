@@ -4,8 +4,9 @@ import { clamp } from "../cluster/geometry";
 import type { Core } from "../engine/core";
 import { type Finding, type Frame, type FrameMessage, WHOLE } from "../engine/frame";
 import { encode, withChecksum } from "../engine/link";
-import { PLAY, publicBase } from "../state/screens";
-import { audienceNotice, copy } from "../ui/clipboard";
+import { addressOf } from "../engine/site";
+import { PLAY } from "../state/screens";
+import type { Offer } from "../state/store";
 import { type Plan, setMembers } from "./actions";
 import { Address } from "./address";
 import { type Hint, startAgain } from "./hints";
@@ -72,7 +73,7 @@ export class Controller {
   constructor(
     core: Core,
     private draw: () => void,
-    readonly notify: (text: string) => void,
+    readonly notify: (text: string, offers?: Offer[]) => void,
   ) {
     this.run = new LiveRun(core);
     this.address = new Address(core, this.run);
@@ -301,18 +302,6 @@ export class Controller {
     return true;
   }
 
-  async link(): Promise<string> {
-    return publicBase() + (await this.address.fragment(PLAY));
-  }
-
-  /** Copies a link to this run and this moment. */
-  async share(): Promise<void> {
-    const pending = this.link();
-    const [copied, link] = await Promise.all([copy(pending), pending]);
-    if (!copied) return void prompt("Copy this link:", link);
-    this.notify(`Link copied. It opens this exact run at this moment. ${audienceNotice(link)}`);
-  }
-
   /** Opens a dialog whose code is fetched on first use. */
   async openDialog(name: "legend" | "finale"): Promise<void> {
     try {
@@ -347,7 +336,7 @@ export class Controller {
   /** Leaves the run in the browser's history, before another one starts. */
   private async leaveRun(): Promise<void> {
     await this.address.save();
-    history.pushState(null, "", `#${PLAY}`);
+    history.pushState(null, "", addressOf(`#${PLAY}`));
     this.notify("");
     this.reset();
     this.playing = true;

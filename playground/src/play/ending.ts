@@ -77,8 +77,7 @@ function offers(play: Controller): TemplateResult {
       ${button("Watch it happen", "filled", () => play.watch())}
       ${button("Start from step 1", "", () => play.start(steps[0]!))} ${replay}
     </div>`;
-  const share = (event: Event) =>
-    openShare(play, event.currentTarget as HTMLElement, play.notify);
+  const share = (event: Event) => openShare(play, event.currentTarget as HTMLElement);
   const onward = next
     ? html`<button class="button filled" title=${next.title} @click=${() => play.start(next)}>
         Next

@@ -1,8 +1,7 @@
 // Play's first frame, which is recorded when the page is built, and shown while the core loads.
 
 import type { Frame } from "../engine/frame";
-import { fetchCompressed } from "../engine/load";
-import { fileURL, isUncompressed } from "../engine/site";
+import { fetchFile } from "../engine/site";
 import { PLAY } from "../state/screens";
 
 /** Whether the address opens a new cluster, as opposed to a run that somebody has shared. */
@@ -12,7 +11,7 @@ export function opensNewCluster(): boolean {
 
 /** Fetches the frame. If that fails, the page waits for the core instead. */
 export function fetchOpening(): Promise<Frame | undefined> {
-  return fetchCompressed(fileURL("opening.json"), fetch, isUncompressed())
+  return fetchFile("opening.json")
     .then((answer) => answer.json() as Promise<Frame>)
     .catch(() => undefined);
 }

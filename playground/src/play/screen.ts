@@ -7,7 +7,9 @@ import { historySpan } from "../cluster/history";
 import { clusterView } from "../cluster/view";
 import type { Core } from "../engine/core";
 import type { Frame } from "../engine/frame";
+import { addressOf } from "../engine/site";
 import { isPlayAddress } from "../state/screens";
+import type { Offer } from "../state/store";
 import { pageHeader } from "../ui/navigation";
 import { actionBar } from "./action-bar";
 import { toggleLink, toggleServer } from "./actions";
@@ -18,9 +20,11 @@ import { ending } from "./ending";
 import { logTable, showingConflict } from "./log-table";
 import { menuButtons, messageMenu, serverMenu } from "./menus";
 import { panel } from "./panel";
-import { openShare } from "./share";
+import { copyLink, openShare } from "./share";
 
 const TOAST_MS = 6000;
+/** A toast with a button stays longer, so that there is time to press it. */
+const OFFER_MS = 10_000;
 
 /**
  * Replaces the page with the Play screen, and starts its cluster. The deferred styles must have
@@ -55,7 +59,7 @@ class Screen {
     this.play = new Controller(
       core,
       () => this.draw(),
-      (text) => this.notify(text),
+      (text, offers) => this.notify(text, offers),
     );
   }
 
@@ -78,10 +82,18 @@ class Screen {
     await this.play.openAddress();
   }
 
-  private notify(text: string): void {
+  private notify(text: string, offers: Offer[] = []): void {
     this.toast.textContent = text;
+    for (const [name, act] of offers) {
+      const button = document.createElement("button");
+      button.className = "jump";
+      button.textContent = name;
+      button.onclick = act;
+      this.toast.append(" ", button);
+    }
     clearTimeout(this.toastTimer);
-    this.toastTimer = setTimeout(() => this.toast.replaceChildren(), TOAST_MS);
+    const duration = offers.length ? OFFER_MS : TOAST_MS;
+    this.toastTimer = setTimeout(() => this.toast.replaceChildren(), duration);
   }
 
   private part(selector: string): HTMLElement {
@@ -142,8 +154,8 @@ class Screen {
         ${pageHeader({
           screen: "play",
           toggleTheme: this.toggleTheme,
-          copyLink: () => void play.share(),
-          share: (button) => openShare(play, button, (text) => this.notify(text)),
+          copyLink: () => void copyLink(play),
+          share: (button) => openShare(play, button),
         })}
       </header>
       <main class=${play.loading ? "loading" : nothing}
@@ -253,7 +265,9 @@ class Screen {
     const link = (event.target as Element).closest("a");
     if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();
-    if (!link.ariaCurrent) void this.play.address.save().then(() => location.assign(link.href));
+    const target = link.getAttribute("href")!;
+    const address = target.startsWith("#") ? addressOf(target) : link.href;
+    if (!link.ariaCurrent) void this.play.address.save().then(() => location.assign(address));
   }
 
   private onKey(event: KeyboardEvent): void {

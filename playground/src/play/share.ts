@@ -3,18 +3,17 @@
 import { render } from "lit-html";
 import type { Footage } from "../export/clip";
 import type { Caption } from "../export/still";
+import { PLAY, publicBase } from "../state/screens";
 import type { Offer } from "../state/store";
+import { SAVE_PAGE, shareLink } from "../ui/clipboard";
 import { menuView } from "../ui/menu";
+import { PROBLEM, story } from "./brief";
 import type { Controller } from "./controller";
 
 const TITLE = "Synod cluster";
 
 /** Opens the menu below a button. Time stands still meanwhile, so that this moment is shared. */
-export function openShare(
-  play: Controller,
-  button: HTMLElement,
-  notify: (text: string) => void,
-): void {
+export function openShare(play: Controller, button: HTMLElement): void {
   const resume = pause(play);
   const box = document.createElement("div");
   const close = (): void => {
@@ -22,19 +21,56 @@ export function openShare(
     button.focus();
     resume();
   };
-  const attempt = (save: (play: Controller) => Promise<void>): void =>
-    void save(play)
-      .catch((error: Error) => notify(`The export failed: ${error.message}.`))
-      .finally(pause(play));
   const items: Offer[] = [
-    ["Copy link", () => void play.share()],
-    ["Save a clip (GIF)", () => attempt(saveLastSeconds)],
-    ["Save as PNG", () => attempt(saveScreen)],
+    ["Copy link", () => void copyLink(play)],
+    [SAVE_PAGE, () => attempt(play, pageSaver(play))],
+    ["Save a clip (GIF)", () => attempt(play, saveLastSeconds)],
+    ["Save as PNG", () => attempt(play, saveScreen)],
   ];
   const { left: x, bottom } = button.getBoundingClientRect();
   button.after(box);
   box.style.display = "contents";
   render(menuView({ x, y: bottom + 4, title: () => "Share this run", items }, close), box);
+}
+
+/** Copies a link to this run and this moment. */
+export function copyLink(play: Controller): Promise<void> {
+  const savePage = pageSaver(play);
+  return shareLink(
+    {
+      text: () => linkOf(play),
+      notice: () => ["Link copied. It opens this exact run at this moment."],
+      savePage: () => attempt(play, savePage),
+    },
+    play.notify,
+  );
+}
+
+async function linkOf(play: Controller): Promise<string> {
+  const base = publicBase();
+  return base && base + (await play.address.fragment(PLAY));
+}
+
+function attempt(play: Controller, save: (play: Controller) => Promise<void>): void {
+  void save(play)
+    .catch((error: Error) => play.notify(`The export failed: ${error.message}.`))
+    .finally(pause(play));
+}
+
+/** Returns a function that saves this moment as a web page, even after the cluster has moved on. */
+function pageSaver(play: Controller): () => Promise<void> {
+  const { frame } = play.run;
+  const fragment = play.address.fragment(PLAY);
+  const { title } = footage(play);
+  const { sentence, detail = "" } = currentCaption(play);
+  const safeguard = play.missing ? `Safeguard off: ${play.step.effect}` : "";
+  const explanation = [PROBLEM, safeguard, story(play), `At this moment: ${sentence}`, detail];
+  return async () => {
+    play.notify("Preparing the file…");
+    const { clusterStill, saveWebPage } = await import("../export/exports");
+    const picture = frame && (await clusterStill(frame));
+    play.notify(await saveWebPage({ fragment: await fragment, title, explanation, picture }));
+  };
 }
 
 /** Pauses the cluster, and returns a function that lets it go on if it was playing. */
@@ -75,6 +111,6 @@ async function saveLastSeconds(play: Controller): Promise<void> {
 async function saveScreen(play: Controller): Promise<void> {
   const { clusterOnScreen, savePNG } = await import("../export/exports");
   const caption = currentCaption(play);
-  const [picture, link] = await Promise.all([clusterOnScreen(), play.link()]);
+  const [picture, link] = await Promise.all([clusterOnScreen(), linkOf(play)]);
   await savePNG(picture, caption, TITLE, link);
 }

@@ -10,7 +10,7 @@ import { isFromSearch, VARIED_FAILURE_TITLE } from "../model/failure";
 import { lapseAt } from "../model/lapses";
 import { keyMoments, type Moment } from "../model/moments";
 import type { Narrator } from "../model/narration";
-import { expectedFailure, outcomeOf } from "../model/outcome";
+import { expectedFailure, type Outcome, outcomeOf } from "../model/outcome";
 import { proseOf } from "../model/prose";
 import { isSingleValue, reasonInStep } from "../model/reasons";
 import { setbackAt } from "../model/setbacks";
@@ -96,12 +96,17 @@ function isLessonsOwn({ heading: { original }, run }: App): boolean {
   return !changesFrom(original.text, run).length;
 }
 
+/** Many scenarios show a failure that no safety check covers, which the outcome would play down. */
+function isWorthStating(app: App, { violated }: Outcome): boolean {
+  return violated || !(isUntouched(app) || isLessonsOwn(app));
+}
+
 export function ending(app: App): Part {
   const { trace, verdict } = app.run.state;
   if (!verdict || !trace.count) return nothing;
-  const { violated, text, position } = outcomeOf(app.run.narrator!, verdict);
-  // Many scenarios show a failure that no safety check covers, which this ending would play down.
-  if (!violated && (isUntouched(app) || isLessonsOwn(app))) return nothing;
+  const outcome = outcomeOf(app.run.narrator!, verdict);
+  if (!isWorthStating(app, outcome)) return nothing;
+  const { violated, text, position } = outcome;
   const watch = (): void => {
     const isAtOutcome = app.run.state.position >= position;
     app.go(0); // the cause may lie before the moment at which the link opens
@@ -121,12 +126,15 @@ export function ending(app: App): Part {
 function cause(app: App): Part {
   const moment = isUntouched(app) ? undefined : momentsOf(app).find((m) => m.remedy);
   if (!moment) return nothing;
-  const lead = hasSeveralChanges(app) ? "One cause" : "The cause";
-  return html`<span class="cause"><b>${lead}:</b> ${causeText(moment)}</span>`;
+  return html`<span class="cause"><b>${causeLabel(app)}:</b> ${causeText(moment)}</span>`;
+}
+
+function causeLabel(app: App): string {
+  return hasSeveralChanges(app) ? "One cause" : "The cause";
 }
 
 function causeText({ text, remedy }: Moment): string {
-  return `${text} With the missing rule, ${remedy}`;
+  return `${text} With the rule in place, ${remedy!.replace(/^(You|Node) /, (w) => w.toLowerCase())}`;
 }
 
 /** With several changes, the run might fail even if one of them were undone. */
@@ -208,16 +216,39 @@ export function aboutOriginal(app: App): Part {
 export function briefAccount(app: App): string {
   const { describe, verdict, trace } = app.run.state;
   if (!describe?.code || app.lessons.here) return "";
+  const parts = differences(app);
+  if (app.heading.original && verdict && trace.count)
+    parts.push(`How it ends: ${outcomeOf(app.run.narrator!, verdict).text}`);
+  return parts.join(" ");
+}
+
+/** The whole account in plain text, for a reader without scripts. */
+export function plainAccount(app: App): { paragraphs: string[]; steps: string[] } {
+  const { describe, verdict, trace } = app.run.state;
+  if (!describe?.code) return { paragraphs: [], steps: [] };
+  const paragraphs = differences(app);
+  const all = isUntouched(app) ? [] : momentsOf(app);
+
+  const outcome = verdict && trace.count > 0 && outcomeOf(app.run.narrator!, verdict);
+  if (outcome && isWorthStating(app, outcome))
+    paragraphs.push(`${outcome.violated ? "What goes wrong" : "How it ends"}: ${outcome.text}`);
+  const cause = all.find((moment) => moment.remedy);
+  if (cause) paragraphs.push(`${causeLabel(app)}: ${causeText(cause)}`);
+
+  const steps = all.map(({ omitted, text }) =>
+    omitted ? `(${omitted} left out.) ${text}` : text,
+  );
+  return { paragraphs, steps };
+}
+
+/** Says how the run differs from its original, and from Paxos. */
+function differences(app: App): string[] {
+  const describe = app.run.state.describe!;
   const { original } = app.heading;
-  const changed = original?.text ? changesFrom(original.text, app.run) : [];
-  const differing = deviations(describe);
-  const parts = [
-    changed.length && `Changed from ${original!.id}: ${changed.join(" ").replaceAll("`", '"')}`,
-    differing.length && `${rulesTitle(describe)}: ${differing.join(" ")}`,
-    original &&
-      verdict &&
-      trace.count &&
-      `How it ends: ${outcomeOf(app.run.narrator!, verdict).text}`,
-  ];
-  return parts.filter(Boolean).join(" ");
+  const changed = original?.text ? changesFrom(original.text, app.run).join(" ") : "";
+  const differing = deviations(describe).join(" ");
+  return [
+    changed && `Changed from ${original!.id}: ${changed.replaceAll("`", '"')}`,
+    differing && `${rulesTitle(describe)}: ${differing}`,
+  ].filter(Boolean);
 }

@@ -41,6 +41,7 @@ import { codeLabel } from "./code-label";
 import { narrow } from "./header";
 import { listenKeys, openHelp } from "./keyboard";
 import { ballotPanel } from "./lesson-look";
+import { copyGameLink, copySearchLink } from "./links";
 import { openMenu, openMessageList } from "./menu";
 import { deliver, isBuilding, isNewRun } from "./moves";
 import type { MyRunsApp } from "./my-runs";
@@ -59,9 +60,10 @@ export { clusterPicture } from "./cluster-picture";
 export { inspector } from "./inspector";
 export { helpSheet } from "./keyboard";
 export { library } from "./library";
+export { copyRunLink } from "./links";
 export { menu } from "./menu";
 export { isActing } from "./moves";
-export { copyRunLink, copyText, saveLastMinute } from "./share";
+export { saveLastMinute } from "./share";
 
 export const strip = new Strip();
 
@@ -157,6 +159,8 @@ export function load(base: App, cores: Cores): LoadedApp {
     openMessageList: () => openMessageList(app),
     openHelp: () => openHelp(app),
     share: (button) => share(app, button),
+    copySearchLink: (scenario) => copySearchLink(app, scenario),
+    copyGameLink: (caption, link) => copyGameLink(app, caption, link),
     traceHeader: () => traceHeader(app),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),

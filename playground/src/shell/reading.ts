@@ -6,6 +6,7 @@ import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { Flag, Kind } from "../engine/core.gen";
+import { addressOf } from "../engine/site";
 import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import type { Fading } from "../model/faint";
 import { withoutSteps } from "../model/script-edits";
@@ -94,7 +95,7 @@ function scrollToTop(added: Element | undefined): void {
   for (const part of ["story", "stage"]) document.getElementById(part)!.scrollTop = 0;
 }
 
-function defaultHeading(app: App, isNew: boolean): { title: string; about: string } {
+export function defaultHeading(app: App, isNew: boolean): { title: string; about: string } {
   if (isNew) return { title: "A new run of Paxos", about: INVITATION };
   if (looksLikeLesson(app)) return { title: "A run of Paxos", about: PURPOSE };
   return { title: "Untitled run", about: "" };
@@ -160,7 +161,7 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
   const isContinuing = app.store.state.continued === app.run.originalText;
   if (branch > 0 || isContinuing) return ["Back to the original", true, asReceived];
   const { address = "", isLesson } = app.heading.original ?? {};
-  const open = () => location.assign(address + (chosen ? `&case=${chosen}` : ""));
+  const open = () => location.assign(addressOf(address + (chosen ? `&case=${chosen}` : "")));
   return [isLesson && address ? "Open the lesson" : "Back to the original", address !== "", open];
 }
 

@@ -38,7 +38,7 @@ export function askForValue(app: App, node: number): void {
   const start = `${describe.nodes[node]!.name} ${verb}`;
   const isCommand = verb === "sends";
   const field = html`<label>${start}
-    <input required autofocus autocomplete="off" autocapitalize="off" maxlength="60"
+    <input required autocomplete="off" autocapitalize="off" maxlength="60"
       pattern=${isCommand ? ".*" : '[^"$]+'} title="A value cannot contain quotation marks or $."
       .value=${isCommand ? "m9" : suggestedValue(app, node).replaceAll('"', "")}></label>`;
   ask(
@@ -51,7 +51,7 @@ export function askForValue(app: App, node: number): void {
 
 export function askForHeading(app: App): void {
   const fields = html`<label>Title
-      <input autofocus autocomplete="off" maxlength="120" .value=${app.heading.title}></label>
+      <input autocomplete="off" maxlength="120" .value=${app.heading.title}></label>
     <label>What should a reader notice?
       <textarea rows="3" maxlength="1000" .value=${app.heading.about}></textarea></label>`;
   ask("Describe this run", fields, "Save", ([title = "", about = ""]) =>
@@ -86,5 +86,8 @@ function ask(
     html`${fields}<button class="act" @click=${submit}>${verb}</button>`,
     "run-form",
   );
-  document.querySelector<HTMLInputElement>(".run-form input")!.select();
+  // A sandboxed frame ignores the attribute `autofocus`.
+  const first = document.querySelector<HTMLInputElement>(".run-form input")!;
+  first.focus();
+  first.select();
 }

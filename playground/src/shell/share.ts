@@ -6,14 +6,13 @@ import { encodeTrace } from "../engine/link";
 import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
 import type { ClusterApp } from "../live/cluster";
-import { FAILURE_TITLE } from "../model/failure";
 import { ROUTINE } from "../panels/causes";
-import { copySearchLink } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
 import { missingFrom } from "../play/safeguards";
-import { copy, copyLink } from "../ui/clipboard";
+import { copy } from "../ui/clipboard";
 import { save } from "../ui/download";
 import { clusterAtMoment } from "./cluster-picture";
+import { saveRunPage } from "./links";
 import { captionAt } from "./summary";
 
 /** A clip moves along the diagram's time axis more slowly than playback, so that it can be read. */
@@ -23,12 +22,13 @@ const PIXELS_PER_MS = 0.07;
 const CAPTION_STEPS = 20;
 
 /** Opens the Share menu below a button. The code of the exports is fetched on first use. */
-export function share(app: App, button: HTMLElement): void {
+export function share(app: SettingsApp, button: HTMLElement): void {
   app.player.stop(); // share the moment at which the button was pressed
   const shown = {
     sentence: () => sentenceOnScreen(app),
     diagrams: () => diagrams(app),
     footage: () => footage(app),
+    savePage: () => saveRunPage(app),
   };
   import("../export/exports").then(
     ({ openShare }) => openShare(app, button, shown),
@@ -100,21 +100,4 @@ export async function saveLastMinute({ cluster, address, session }: ClusterApp):
     ? `A link to it was copied too (${link.length.toLocaleString("en")} characters).`
     : `At ${Math.ceil(lines.length / 1024)} KB, it is too long for a link.`;
   session.toast(`${saved} ${more}`, 10_000);
-}
-
-export function copyRunLink(app: SettingsApp): Promise<void> {
-  const { playing, describe, trace } = app.run.state;
-  const inquiry =
-    app.store.state.reading && app.experiment.unfolded && app.settingsSearch.current;
-  // Beside an empty run, the answer is the only thing worth sending.
-  if (inquiry && !trace.count) return copySearchLink(app, inquiry.scenario);
-  // A counterexample plays by itself, so the moment on screen is not one that the visitor chose.
-  if (playing && describe?.title === FAILURE_TITLE) app.go(trace.count);
-  if (playing) app.address.follow(); // the address does not follow playback
-  return copyLink(app.store, app.session, app.address);
-}
-
-export async function copyText({ session }: App, text: string): Promise<void> {
-  if (await copy(text)) session.toast("Copied the text and its link.");
-  else prompt("Your browser has blocked the clipboard. Copy the text from here:", text);
 }

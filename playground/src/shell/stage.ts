@@ -6,7 +6,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { time, withFullStop } from "../model/narration";
 import { move } from "../model/navigation";
-import { framed } from "../state/screens";
+import { framed, isLocal } from "../state/screens";
 import { icon } from "../ui/icons";
 import { button, slider } from "./playback";
 import { explained } from "./summary";
@@ -129,6 +129,7 @@ async function showQR(app: App): Promise<void> {
 export function stageButtons(app: App): TemplateResult {
   const { trace, position, playing } = app.run.state;
   const none = trace.count === 0;
+  const hasCode = !framed && !isLocal(app.address.base);
   return html`<div class="keys" role="group" aria-label="Playback">
       ${button(none, "back", "Step back (Page ↑)", () => step(app, -1), "")}
       ${button(
@@ -143,7 +144,7 @@ export function stageButtons(app: App): TemplateResult {
     ${slider(app)}
     <output class="count" aria-live="off">${position}<span> / ${trace.count}</span></output>
     ${app.deferred?.pictureChoice()}
-    ${framed ? nothing : button(none, "code", "QR code", () => void showQR(app), "")}
+    ${hasCode ? button(none, "code", "QR code", () => void showQR(app), "") : nothing}
     ${
       document.fullscreenEnabled && !document.fullscreenElement
         ? button(false, "full", "Full screen", fillScreen, "")

@@ -2,8 +2,7 @@
 // needs them or is idle.
 
 import { crc32 } from "../engine/link";
-import { fetchCompressed } from "../engine/load";
-import { fileURL, isUncompressed } from "../engine/site";
+import { fetchFile } from "../engine/site";
 import type { Entry, Store } from "./store";
 
 let listing: Promise<void> | undefined;
@@ -31,7 +30,7 @@ async function fetchTitles(): Promise<Entry[]> {
 }
 
 async function fetchJSON(name: string): Promise<unknown> {
-  return (await fetchCompressed(fileURL(name), fetch, isUncompressed())).json();
+  return (await fetchFile(name)).json();
 }
 
 function isEntry(e: unknown): e is Entry {

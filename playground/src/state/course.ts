@@ -2,8 +2,7 @@
 // learner's progress through it.
 
 import type { Fault } from "../engine/abi";
-import { fetchCompressed } from "../engine/load";
-import { fileURL, isUncompressed } from "../engine/site";
+import { fetchFile } from "../engine/site";
 
 export interface Answer {
   text: string;
@@ -160,7 +159,7 @@ function remember(key: string, what: string): void {
 /** Fetches the course's paths (sequences of lesson pages). A site may have none. */
 export async function loadLessons(): Promise<Path[]> {
   try {
-    const answer = await fetchCompressed(fileURL("lessons.json"), fetch, isUncompressed());
+    const answer = await fetchFile("lessons.json");
     const list: unknown = await answer.json();
     return Array.isArray(list) ? (list as Path[]) : [];
   } catch {

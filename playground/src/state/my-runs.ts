@@ -54,7 +54,7 @@ export class MyRuns {
     this.unsaved = this.failure ? [before, after] : undefined;
     // Warn once per scenario, not after every keystroke.
     if (!this.failure || warned) return;
-    const warning = `${this.failure} Use “Copy link” to keep this run.`;
+    const warning = `${this.failure} Use “Share” to keep this run.`;
     // Defer the warning so that it replaces the toast of the action that made this change.
     setTimeout(() => this.session.toast(warning, WARNING_MS));
   }

@@ -17,7 +17,7 @@ import type { Store } from "./store";
 const LIMITS = [100_000, 1_000_000, 5_000_000];
 
 /** The run in which a search executes is never drawn, so any layout options will do. */
-const ANY_LAYOUT: LayoutOptions = { width: 40, flags: 0 };
+export const ANY_LAYOUT: LayoutOptions = { width: 40, flags: 0 };
 
 /** The result of one search. `words` describes what it allowed and what it left out. */
 export interface Searched {

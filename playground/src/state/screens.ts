@@ -1,13 +1,18 @@
 // The URL decides which screen the page shows. Learn and Workbench share their state. Play shares
 // none with them, so the page reloads when it enters or leaves Play.
 
+import { standalone } from "../engine/site";
+
 /** The screens that the header links to. "break" is New run with its settings unfolded. */
 export type Screen = "play" | "learn" | "new" | "break" | "cluster";
 
 export const PLAY = "play";
 
-/** Whether another site shows this page in a frame. */
-export const framed = window.parent !== window;
+/**
+ * Whether another site embeds this page, which then shows only the run. A standalone page stays
+ * whole in a frame, because it has no site to link to.
+ */
+export const framed = window.parent !== window && !standalone;
 
 let playIsFrontPage = false;
 let showsPlay = false;
@@ -55,7 +60,18 @@ export function edgeBase(): string {
   return siteSetting("edge-url").replace(/\/$/, "");
 }
 
-/** Returns the URL, without a fragment, with which shared links begin. */
+/** Returns the URL, without a fragment, with which shared links begin, or "" if there is none. */
 export function publicBase(): string {
-  return (siteSetting("public-url") || location.href).replace(/#.*$/, "");
+  // The address of a file would reveal its owner's folders, and open nothing for anyone else.
+  return (siteSetting("public-url") || (standalone ? "" : location.href)).replace(/#.*$/, "");
+}
+
+/** Whether an address is missing, or opens only on this computer. */
+export function isLocal(address: string): boolean {
+  const loopback = /^((.*\.)?localhost\.?|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/;
+  try {
+    return loopback.test(new URL(address).hostname);
+  } catch {
+    return true;
+  }
 }

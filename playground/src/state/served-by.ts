@@ -1,5 +1,7 @@
 // The real nodes that serve this page, as their cluster.json lists them.
 
+import { standalone } from "../engine/site";
+
 /** A node's own report of its state. */
 export interface Status {
   role?: string;
@@ -27,6 +29,7 @@ export interface Listing {
 
 /** Fetches the list. It is empty on a static site, and if the server does not answer. */
 export async function listedNodes(): Promise<Listing[]> {
+  if (standalone) return [];
   try {
     const { nodes } = (await (await fetch("cluster.json")).json()) as { nodes: Listing[] };
     return nodes.filter((n) => typeof n?.name === "string" && typeof n.trace === "string");

@@ -11,6 +11,7 @@ import {
   type View,
   withChecksum,
 } from "../engine/link";
+import { addressOf } from "../engine/site";
 import { entryOf, loadLibrary, textOf } from "./catalog";
 import { inCourse, type ParsedLesson, type Place, place } from "./course";
 import { formatDisplayOptions, parseDisplayOptions } from "./detail";
@@ -479,8 +480,8 @@ export class Address {
     try {
       const mark = this.store.state.reading ? null : EDITING;
       if (fragment !== this.written || mark !== history.state) {
-        if (this.pushNext) history.pushState(mark, "", fragment);
-        else history.replaceState(mark, "", fragment);
+        if (this.pushNext) history.pushState(mark, "", addressOf(fragment));
+        else history.replaceState(mark, "", addressOf(fragment));
         this.written = fragment;
         this.seen = location.hash;
         this.writtenAt = performance.now();

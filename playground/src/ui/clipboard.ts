@@ -1,73 +1,41 @@
 // Copies links to the clipboard, and explains who can open them.
 
-import type { Session } from "../state/session";
-import type { Offer, Store } from "../state/store";
-import type { Address } from "../state/url-state";
-import { download } from "./download";
+import { standalone } from "../engine/site";
+import { isLocal, publicBase } from "../state/screens";
+import type { Offer } from "../state/store";
 
-/** Some chat apps truncate a link that is longer than this. */
-const LONG_LINK = 8000;
+export const SAVE_PAGE = "Save as a web page";
 
-/** How long the toast about a copied link stays on screen. */
-const NOTICE_MS = 8000;
-
-/**
- * Copies the link to the displayed run. For an unchanged library scenario or lesson, it copies the
- * short link, and offers the full link that contains the whole scenario.
- */
-export async function copyLink(store: Store, session: Session, address: Address): Promise<void> {
-  const { run } = store;
-  const current = () => store.state.short || address.fragment;
-  const update = () => session.runTyped().then(() => address.write());
-  try {
-    const outdated = run.state.source === "text" && (session.isTyping || !address.isCurrent);
-    await give(outdated ? update().then(current) : current());
-  } catch (error) {
-    session.toast(`Cannot create a link: ${error instanceof Error ? error.message : error}.`);
-  }
-
-  async function give(wanted: string | Promise<string>): Promise<void> {
-    const { base } = address;
-    const url = typeof wanted === "string" ? base + wanted : wanted.then((f) => base + f);
-    const [copied, fragment] = await Promise.all([copy(url), wanted]);
-    const { link, short } = store.state;
-    const { open, source } = run.state;
-    if (!copied)
-      return void prompt("Your browser blocked the clipboard. Copy this link:", base + fragment);
-    const offers: Offer[] = [];
-    if (fragment !== link) offers.push(["Copy the full link", () => void give(link)]);
-    if (source === "text" && (fragment.length > LONG_LINK || isLoopback(base)))
-      offers.push(["Save the scenario", () => download(session.text, run.state.describe?.title)]);
-    const notice = [
-      fragment === short ? shortLinkNotice(open) : fullLinkNotice(fragment.length),
-      audienceNotice(base),
-    ];
-    session.toast(notice.join(" ").trimEnd(), NOTICE_MS, offers);
-  }
+export interface SharedLink {
+  /** Returns the link, or a text that contains it. */
+  text(): string | Promise<string>;
+  /** Returns the sentence that confirms the copy, and any further buttons. */
+  notice(text: string): [sentence: string, ...offers: Offer[]];
+  /** Saves a standalone page that opens what the link opens. */
+  savePage(): void;
 }
 
-function shortLinkNotice(id: string): string {
-  return `Link copied. It opens ${id ? `${id} from the library` : "this lesson page"}.`;
-}
+/** Copies a link, and offers the same as a file, which also reaches people without Synod. */
+export async function shareLink(
+  link: SharedLink,
+  notify: (text: string, offers: Offer[]) => void,
+): Promise<void> {
+  const base = publicBase();
+  const file: Offer = [SAVE_PAGE, link.savePage];
+  if (!base)
+    return notify("This page is a file, so it has no link. Send a new file instead.", [file]);
 
-function fullLinkNotice(length: number): string {
-  const notice = `Link copied. It holds the whole run in ${length.toLocaleString("en")} characters.`;
-  if (length <= LONG_LINK) return notice;
-  return `${notice} Some chat apps truncate links this long, so send the file instead.`;
+  const wanted = link.text();
+  const [copied, text] = await Promise.all([copy(wanted), wanted]);
+  if (!copied) return void prompt("Your browser blocked the clipboard. Copy this link:", text);
+  const [sentence, ...offers] = link.notice(text);
+  notify(`${sentence} ${audienceNotice(base)}`.trimEnd(), [...offers, file]);
 }
 
 /** Returns a sentence on who can open links that begin with `base`, or "" if none is needed. */
 export function audienceNotice(base: string): string {
-  if (isLoopback(base))
-    return (
-      "This page is only on your computer, so a recipient must run “synod play” " +
-      "and paste the link into its page."
-    );
-  return isLoopback(location.href) ? `Others can open it at ${base}` : "";
-}
-
-function isLoopback(address: string): boolean {
-  return /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/.test(new URL(address).hostname);
+  if (isLocal(base)) return "It works only on your computer, so send other people a file.";
+  return isLocal(location.origin) || standalone ? `Others can open it at ${base}` : "";
 }
 
 /**

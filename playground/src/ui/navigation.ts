@@ -1,6 +1,7 @@
 // The header, which is the same on every screen.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { standalone } from "../engine/site";
 import { hasClusterScreen, type Screen } from "../state/screens";
 import { type Icon, icon } from "./icons";
 
@@ -29,7 +30,7 @@ export function pageHeader(h: Header): TemplateResult {
     ${h.right} ${iconButton("theme", "Switch between light and dark", h.toggleTheme)}
     ${h.copyLink ? link : nothing}
     <button class="solid share" aria-label="Share" aria-haspopup="menu"
-      title="Share a link, a clip or a picture"
+      title="Share a link, a web page, a clip or a picture"
       @click=${(e: Event) => h.share(e.currentTarget as HTMLElement)}>
       ${icon("share")}<span>Share</span>
     </button>`;
@@ -60,6 +61,7 @@ function screenLinks({ screen, library }: Header): TemplateResult {
     ? html`<button class="library-button" aria-expanded=${library.isOpen}
         @click=${library.toggle}>Library</button>`
     : html`<a href="#library">Library</a>`;
+  const article = standalone ? nothing : html`<a href="paxos.html">Article</a>`;
   // The last three entries are a menu on a phone. Elsewhere, the style sheet shows them in line.
   return html`<nav class="screens" aria-label="Screens">
     ${hasClusterScreen() ? cluster : nothing} ${link("play", "Play")} ${link("learn", "Learn")}
@@ -67,14 +69,14 @@ function screenLinks({ screen, library }: Header): TemplateResult {
     <button popovertarget="more-screens">Explore${icon("down")}</button>
     <div id="more-screens" popover
       @click=${(e: Event) => (e.currentTarget as HTMLElement).togglePopover(false)}>
-      ${link("break", "Break a rule")} <a href="paxos.html">Article</a> ${libraryEntry}
+      ${link("break", "Break a rule")} ${article} ${libraryEntry}
     </div>
   </nav>`;
 }
 
 /** Renders the logo as a link to the front page. */
 function logo(): TemplateResult {
-  return html`<a class="mark" href="./" aria-label="Synod, start page">
+  return html`<a class="mark" href=${standalone ? "#play" : "./"} aria-label="Synod, start page">
     <svg class="logo" viewBox="0 0 20 20" aria-hidden="true" focusable="false">
       <path d="M4 4l6 6M16 4l-6 6M10 10v6" fill="none" stroke="currentColor" stroke-width="1.6" />
       <circle cx="4" cy="4" r="2.4" class="one" />

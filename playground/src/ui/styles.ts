@@ -1,12 +1,11 @@
-import { fetchCompressed } from "../engine/load";
-import { fileURL, isUncompressed } from "../engine/site";
+import { fetchFile } from "../engine/site";
 
 let loading: Promise<void> | undefined;
 
 /** Fetches the styles of the views that load after the first render. Wait before drawing them. */
 export function loadStyles(): Promise<void> {
   // Unlike a link element, this gets the compressed copy from a server that compresses nothing.
-  loading ??= fetchCompressed(fileURL("deferred.css"), fetch, isUncompressed())
+  loading ??= fetchFile("deferred.css")
     .then((answer) => answer.text())
     .then(adoptStyles);
   return loading;

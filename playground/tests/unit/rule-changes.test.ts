@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { OptionTable } from "../../src/engine/abi";
-import { RULE_CHANGES, type RuleChange, unlistedChanges } from "../../src/model/rule-changes";
+import {
+  changeSentences,
+  RULE_CHANGES,
+  type RuleChange,
+  unlistedChanges,
+} from "../../src/model/rule-changes";
 import type { Options } from "../../src/model/settings";
 import { core, runText } from "./library";
 
@@ -21,6 +26,8 @@ test("each listed change is in plain words, runs in the core, and can be undone"
     const options = toggle({}, change, true);
     assert.ok(change.isMade(options), change.text);
     assert.ok(!change.isMade(toggle(options, change, false)), change.text);
+    const sentences = Object.entries(options).flatMap((option) => changeSentences(...option));
+    assert.ok(sentences.includes(`${change.text}.`), change.text);
     const words = Object.entries(options).map((option) => option.join("="));
     runText(`protocol textbook ${words.join(" ")}\nproposers P1\nacceptors A1\n`);
   }

@@ -1,0 +1,110 @@
+// Hands out a run, a search or a lesson, either as a link or as a page that opens that link.
+
+import type { App } from "../app";
+import type { WebPage } from "../export/web-page";
+import { FAILURE_TITLE } from "../model/failure";
+import type { SettingsApp } from "../panels/settings-form";
+import type { Offer } from "../state/store";
+import { type SharedLink, shareLink } from "../ui/clipboard";
+import { displayedPage, searchPage } from "./web-page";
+
+/** Some chat apps truncate a link that is longer than this. */
+const LONG_LINK = 8000;
+
+/** How long a toast about a link or a file stays on screen. */
+const NOTICE_MS = 10_000;
+
+/**
+ * Copies the link to the displayed run. For an unchanged library scenario or lesson, it copies the
+ * short link, and offers the full link that contains the whole scenario.
+ */
+export function copyRunLink(app: SettingsApp): void {
+  const search = searchToShare(app);
+  if (search) return copySearchLink(app, search);
+
+  const { store, session, address } = app;
+  const { playing, describe, trace, source } = app.run.state;
+  // A counterexample plays by itself, so the moment on screen is not one that the visitor chose.
+  if (playing && describe?.title === FAILURE_TITLE) app.go(trace.count);
+  if (playing) address.follow(); // the address does not follow playback
+
+  const current = (): string => address.base + (store.state.short || address.fragment);
+  const updated = async (): Promise<string> => {
+    await session.runTyped();
+    await address.write();
+    return current();
+  };
+  const isOutdated = source === "text" && (session.isTyping || !address.isCurrent);
+  copyLinkOfRun(app, isOutdated ? updated : current);
+}
+
+function copyLinkOfRun(app: SettingsApp, text: SharedLink["text"]): void {
+  const notice = (copied: string): [string, ...Offer[]] => {
+    const { link } = app.store.state;
+    const full = app.address.base + link;
+    if (copied === full) return [fullLinkNotice(link.length)];
+    const { open } = app.run.state;
+    return [
+      `Link copied. It opens ${open ? `${open} from the library` : "this lesson page"}.`,
+      ["Copy the full link", () => copyLinkOfRun(app, () => full)],
+    ];
+  };
+  copy(app, { text, notice, savePage: () => saveRunPage(app) });
+}
+
+function fullLinkNotice(length: number): string {
+  const notice = `Link copied. It holds the whole run in ${length.toLocaleString("en")} characters.`;
+  if (length <= LONG_LINK) return notice;
+  return `${notice} Some chat apps truncate links this long, so send the file instead.`;
+}
+
+export function saveRunPage(app: SettingsApp): void {
+  const search = searchToShare(app);
+  void save(app, search ? searchPage(app, search) : displayedPage(app));
+}
+
+/** Returns the search beside an empty run, whose answer is then the only thing worth sending. */
+function searchToShare(app: SettingsApp): string | undefined {
+  const isShown = app.store.state.reading && app.experiment.unfolded;
+  return isShown && !app.run.state.trace.count ? app.settingsSearch.current?.scenario : undefined;
+}
+
+export function copySearchLink(app: SettingsApp, scenario: string): void {
+  // The settings may have changed by the time that the visitor asks for the file.
+  const page = searchPage(app, scenario);
+  copy(app, {
+    text: async () => app.address.base + (await page).fragment,
+    notice: () => ["Link copied. It repeats this search."],
+    savePage: () => void save(app, page),
+  });
+}
+
+/** Copies a sentence about a level of the game, followed by its link. */
+export function copyGameLink(app: App, caption: string, link: string): void {
+  const page = {
+    fragment: link.slice(link.indexOf("#")),
+    title: "Break it: a game about Paxos",
+    explanation: [caption],
+  };
+  copy(app, {
+    text: () => `${caption} ${link}`,
+    notice: () => ["Copied the text and its link."],
+    savePage: () => void save(app, Promise.resolve(page)),
+  });
+}
+
+function copy({ session }: App, link: SharedLink): void {
+  shareLink(link, (text, offers) => session.toast(text, NOTICE_MS, offers)).catch(
+    (error: Error) => session.toast(`Cannot create a link: ${error.message}.`),
+  );
+}
+
+async function save({ session }: App, page: Promise<WebPage>): Promise<void> {
+  session.toast("Preparing the file…", 60_000);
+  try {
+    const [{ saveWebPage }, content] = await Promise.all([import("../export/exports"), page]);
+    session.toast(await saveWebPage(content), NOTICE_MS);
+  } catch (error) {
+    session.toast(`The page cannot be saved: ${(error as Error).message}.`, NOTICE_MS);
+  }
+}

@@ -1,0 +1,104 @@
+// Decides what a standalone page opens, and writes the preview that it shows without scripts. The
+// preview tells only what the link holds, so it has neither a learner's answers nor a search's.
+
+import { pageCores } from "../engine/cores";
+import { encode, withChecksum } from "../engine/link";
+import type { WebPage } from "../export/web-page";
+import { unmarked } from "../learn/markup";
+import { hasSearch } from "../panels/search-results";
+import { describeSettings } from "../panels/settings-answer";
+import type { SettingsApp } from "../panels/settings-form";
+import { type Place, place } from "../state/course";
+import { ANY_LAYOUT } from "../state/question";
+import { plainAccount } from "./account";
+import { defaultHeading } from "./reading";
+
+const REPEATS_SEARCH =
+  "In a browser, this page searches for a run that fails, and shows the answer.";
+
+/** Returns the page for the run, the search or the lesson on screen. */
+export async function displayedPage(app: SettingsApp): Promise<WebPage> {
+  if (app.run.state.source === "text") {
+    await app.session.runTyped();
+    await app.address.write();
+  }
+  const { short, writing } = app.store.state;
+  const fragment = short || app.address.fragment;
+
+  const { here } = app.lessons;
+  // An author's link opens the first page, whichever page is on screen.
+  if (here && short) return lessonPage(fragment, writing ? place(here.path, 0)! : here);
+  if (app.run.state.source === "text" && app.experiment.current?.isSearch)
+    return { fragment, ...searchPreview(app) };
+  return runPage(app, fragment);
+}
+
+/** Returns the page that repeats a search of the settings on screen. */
+export async function searchPage(app: SettingsApp, scenario: string): Promise<WebPage> {
+  const preview = searchPreview(app);
+  return { fragment: withChecksum(await encode(scenario)), ...preview };
+}
+
+function searchPreview(app: SettingsApp): Omit<WebPage, "fragment"> {
+  return {
+    title: "Can Paxos go wrong with these settings?",
+    explanation: [describeSettings(app), REPEATS_SEARCH],
+  };
+}
+
+async function runPage(app: SettingsApp, fragment: string): Promise<WebPage> {
+  const { trace, errors } = app.run.state;
+  // The picture on screen would be that of an earlier text.
+  if (errors[0]) throw new Error(`line ${errors[0].line} has an error`);
+
+  const { title, about } = app.heading;
+  const untitled = defaultHeading(app, false);
+  const { paragraphs, steps } = plainAccount(app);
+  return {
+    fragment,
+    title: title || untitled.title,
+    explanation: [about || untitled.about, ...paragraphs, hasSearch(app) ? REPEATS_SEARCH : ""],
+    steps,
+    picture: trace.count ? svgFile(await app.core.svg("", "The run over time", "")) : undefined,
+  };
+}
+
+async function lessonPage(fragment: string, { path, number, page }: Place): Promise<WebPage> {
+  const count = path.pages.length;
+  const texts = [
+    count > 1 ? `${path.title || "A lesson"}: page ${number + 1} of ${count}.` : "",
+    ...page.say.split("\n\n"),
+    page.question?.text ?? "",
+    ...(page.question?.answers.map((answer) => `○ ${answer.text}`) ?? []),
+    // A goal often answers the question.
+    page.goal && !page.question ? `Your goal: ${page.goal}` : "",
+  ];
+  return {
+    fragment,
+    title: page.title,
+    explanation: texts.map(unmarked),
+    // The diagram would reveal the nodes that the lesson conceals.
+    picture: page.hidden?.length ? undefined : await openingDiagram(page.run),
+  };
+}
+
+/** Draws a lesson's run up to its opening, because the rest would answer the lesson's question. */
+async function openingDiagram(text: string): Promise<Blob | undefined> {
+  let finish: (events: number) => void;
+  const opening = new Promise<number>((resolve) => (finish = resolve));
+  const core = pageCores().create((s) => {
+    if (s.stream === "ended" || s.stream === "searching") finish((s.describe?.openAt ?? -1) + 1);
+    else if (s.stream === "failed" || s.stream === "broken") finish(0);
+  });
+  try {
+    const { errors } = await core.open({ text, case: 0, run: 0, control: -1 }, ANY_LAYOUT, false);
+    const events = errors.length ? 0 : await opening;
+    return events > 0 ? svgFile(await core.svg("", "The run so far", "", events)) : undefined;
+  } finally {
+    core.close();
+  }
+}
+
+function svgFile(text: string): Blob {
+  return new Blob([text], { type: "image/svg+xml" });
+}
