@@ -1,5 +1,6 @@
 // Command package builds the release artifacts from the binaries that `make package` has compiled:
-// a tar.gz and a .deb for each architecture, and one multi-architecture container image.
+// a tar.gz and a .deb for each architecture, one multi-architecture container image, and the
+// playground as one HTML file.
 //
 //	go run ./.ci/package -command bin/synod bin/package
 //
@@ -80,7 +81,21 @@ func (r *release) writeArtifacts() error {
 		}
 	}
 
+	if err := r.writePlayground(); err != nil {
+		return err
+	}
 	return image.writeArchive(r)
+}
+
+// writePlayground writes the playground as one file, for people who install nothing.
+func (r *release) writePlayground() error {
+	c := exec.Command(r.hostBinary, "link", "--html")
+	c.Stderr = os.Stderr
+	page, err := c.Output()
+	if err != nil {
+		return fmt.Errorf("synod link --html: %w", err)
+	}
+	return os.WriteFile(filepath.Join(r.outDir, "synod_"+r.version+"_playground.html"), page, 0o644)
 }
 
 func (r *release) artifactName(processor string) string {

@@ -10,6 +10,6 @@ import (
 func AdviseOnLinks(log io.Writer, publicURL string) {
 	if publicURL == "" {
 		fmt.Fprintln(log,
-			"Without --public-url, a recipient opens your link by running 'synod play' and pasting the link into its page.")
+			"Without --public-url, a recipient needs 'synod play' to open your link. To reach anyone, send a file: use Share in the page, or 'synod link --html'.")
 	}
 }

@@ -32,10 +32,7 @@ func (r *report) printIntroduction(w io.Writer) {
 		fmt.Fprintln(w)
 	}
 
-	protocol := r.protocolOf(r.cases[0])
-	label, explanation := codeOf(protocol)
-	printParagraph(w, "", fmt.Sprintf("Protocol: %s (%s). %s", formatProtocol(protocol), label,
-		explanation))
+	printParagraph(w, "", protocolParagraph(r.protocolOf(r.cases[0])))
 	fmt.Fprintln(w)
 
 	// A scenario that only searches has no story.
@@ -61,6 +58,12 @@ func (r *report) printIntroduction(w io.Writer) {
 // protocolOf returns the protocol on which s ran.
 func (r *report) protocolOf(s *scenario.Scenario) *scenario.Protocol {
 	return cmp.Or(r.otherProtocol, &s.Header.Protocol)
+}
+
+// protocolParagraph names a protocol with its options, and says which code runs it.
+func protocolParagraph(p *scenario.Protocol) string {
+	label, explanation := codeOf(p)
+	return fmt.Sprintf("Protocol: %s (%s). %s", formatProtocol(p), label, explanation)
 }
 
 // codeOf says whether a protocol that has run is the production core or a teaching model.

@@ -26,6 +26,9 @@ type scenarioInput struct {
 	text              string
 	rawFileContents   string // the raw contents of the file, before decoding
 	expectedTraceHash string // the start of the expected trace hash, if a link included it
+
+	link string    // the link from which the text was read, if any
+	view link.View // the run and the moment that this link selects
 }
 
 // loadScenarioInput loads a scenario or a trace. arg is a file, a link, a library ID, or `-` for
@@ -64,7 +67,7 @@ func scenarioInputFromLink(text string) (scenarioInput, error) {
 	if err != nil {
 		return scenarioInput{}, fmt.Errorf("the link cannot be read: %w", err)
 	}
-	s := scenarioInput{name: "link", text: l.Text, isTrace: l.Events}
+	s := scenarioInput{name: "link", text: l.Text, isTrace: l.Events, link: text, view: l.View}
 	if l.ID != "" {
 		s.name = l.ID + ".synod"
 	}

@@ -83,19 +83,33 @@ func replaceFile(name, text string) (err error) {
 // LinkCommand returns `synod link`.
 func LinkCommand() *cobra.Command {
 	var publicURL, edgeURL string
+	var asHTML bool
 	c := &cobra.Command{
 		Use:   "link FILE|LINK|ID|-",
-		Short: "Print the fragment of a link to a scenario, or a full link with --public-url",
+		Short: "Print a link to a scenario, or a web page that holds it",
 		Long: `Print a link that contains the text of a scenario.
 
 The text is in the fragment after the #, which browsers never send to a server. The link ends in
-a checksum (c=…), so a damaged or truncated link is rejected instead of opening a different run.`,
-		Args: cli.OneArg("a file, a link, a library ID, or -"),
+a checksum (c=…), so a damaged or truncated link is rejected instead of opening a different run.
+
+With --html, print one file that holds the playground and opens the scenario, without a network.
+If you give no scenario, the file opens the start page.`,
+		Example: "  synod link --html B-14 > run.html",
+		Args: func(c *cobra.Command, args []string) error {
+			if asHTML && len(args) == 0 {
+				return nil
+			}
+			return cli.OneArg("a file, a link, a library ID, or -")(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := cmp.Or(cli.CheckURL("--public-url", publicURL),
 				cli.CheckURL("--edge-url", edgeURL)); err != nil {
 				return cli.BadInput(err)
 			}
+			if asHTML {
+				return printWebPage(c.OutOrStdout(), args, publicURL)
+			}
+
 			fragment, err := shareLinkFragment(args[0])
 			if err != nil {
 				return err
@@ -121,6 +135,8 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 		"`URL` of a playground, to prefix the link")
 	c.Flags().StringVar(&edgeURL, "edge-url", "",
 		"`URL` of an edge Worker; also prints a link that shows a preview in chats, and Markdown that embeds the diagram in a README")
+	c.Flags().BoolVar(&asHTML, "html", false, "print a web page instead of a link")
+	c.MarkFlagsMutuallyExclusive("html", "edge-url")
 	return c
 }
 

@@ -52,16 +52,22 @@ func (s *scenarioInput) traceURLFragment() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	target, err := s.traceLink(r)
+	return target.String(), err
+}
+
+// traceLink returns the link that contains the events of r, which has read s.
+func (s *scenarioInput) traceLink(r *trace.Reader) (links.Target, error) {
 	var lines []byte
 	for i := range r.Log.Records {
 		lines = r.Log.AppendJSON(lines, i)
 		if len(lines) > link.MaxTextBytes {
-			return "", cli.BadInputf(
+			return links.Target{}, cli.BadInputf(
 				"%s is too large for a link, which holds 256 KiB of events; send the file instead",
 				s.name)
 		}
 	}
-	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}.String(), nil
+	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}, nil
 }
 
 // showTrace implements `synod run` for a trace, which can be printed or drawn, but not run or
@@ -82,18 +88,21 @@ func (f *runFlags) showTrace(w io.Writer, s *scenarioInput) error {
 	case f.printEvents:
 		writeTraceEvents(out, r.Log)
 	case f.svg:
-		options := diagram.Options{
-			Words:  scenario.WordsOfTrace(r, ""),
-			Beats:  scenario.BeatsOfTrace(r),
-			Detail: diagram.Story,
-		}
-		out.Write(diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options,
-			&diagram.SVG{Title: "A recorded run"}))
+		out.Write(drawTrace(r, "A recorded run"))
 	default:
 		fmt.Fprintf(out, "%s is a trace of %d events at %d nodes. `synod run --svg` draws it.\n",
 			s.name, len(r.Log.Records), len(r.Log.Nodes))
 	}
 	return nil
+}
+
+func drawTrace(r *trace.Reader, title string) []byte {
+	options := diagram.Options{
+		Words:  scenario.WordsOfTrace(r, ""),
+		Beats:  scenario.BeatsOfTrace(r),
+		Detail: diagram.Story,
+	}
+	return diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options, &diagram.SVG{Title: title})
 }
 
 func writeTraceEvents(out *bufio.Writer, log *trace.Log) {

@@ -1,0 +1,154 @@
+package lab
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/diagram"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/webpage"
+	"github.com/synodlab/synod/playground"
+	"github.com/synodlab/synod/playground/links"
+)
+
+// printWebPage implements `synod link --html`.
+func printWebPage(w io.Writer, args []string, publicURL string) error {
+	page, err := webPageOf(args)
+	if err != nil {
+		return err
+	}
+	page.PublicURL = publicURL
+	text, err := page.HTML(playground.Handler(playground.Options{}))
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, text)
+	return err
+}
+
+func webPageOf(args []string) (*webpage.Page, error) {
+	if len(args) == 0 {
+		return &webpage.Page{
+			Title: "Synod: a Paxos cluster to play with",
+			Explanation: []string{
+				"This file holds a cluster that you can break, a course on Paxos, and a library of scenarios.",
+			},
+		}, nil
+	}
+
+	s, err := loadScenarioInput(args[0])
+	if err != nil {
+		return nil, cli.BadInput(err)
+	}
+	if s.isTrace {
+		return traceWebPage(&s)
+	}
+	if lesson, found := linkedLesson(&s); found {
+		return lesson.webPage()
+	}
+	return scenarioWebPage(&s)
+}
+
+func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
+	r, err := s.parseTrace()
+	if err != nil {
+		return nil, err
+	}
+	target, err := s.traceLink(r)
+	if err != nil {
+		return nil, err
+	}
+	target.View = s.view
+	summary := fmt.Sprintf("This trace has %d events at %d nodes.",
+		len(r.Log.Records), len(r.Log.Nodes))
+	return &webpage.Page{
+		Fragment:    target.String(),
+		Title:       "A recorded run",
+		Explanation: []string{summary},
+		Diagram:     drawTrace(r, "The run over time"),
+	}, nil
+}
+
+func scenarioWebPage(s *scenarioInput) (*webpage.Page, error) {
+	file, err := s.parse()
+	if err != nil {
+		return nil, err
+	}
+	r, err := runWithoutSearches(file, s.view)
+	if err != nil {
+		return nil, cli.BadInput(err)
+	}
+
+	// Play reads its own links line by line, so a link keeps its text as it is.
+	text := s.text
+	if s.link == "" {
+		text = scenario.Format(file)
+	}
+	header := r.Scenario.Header
+	links.CorrectHeading(&header, text, s.view.HasControl)
+	story := storyOf(r)
+	page := &webpage.Page{
+		Fragment:    link.Link{Text: text, View: s.view}.String(),
+		Title:       cmp.Or(header.Title, "A run of "+r.Protocol.Name),
+		Explanation: []string{strings.Join(header.About, " ")},
+		Steps:       slices.Concat(story.events, story.ending),
+	}
+
+	protocol := &header.Protocol
+	if s.view.HasControl {
+		protocol = &r.Scenario.Controls[s.view.Control].Protocol
+	}
+	page.Explanation = append(page.Explanation, protocolParagraph(protocol))
+	if len(r.Searches()) > 0 {
+		page.Explanation = append(page.Explanation,
+			"In a browser, this page searches for a run that fails, and shows the answer.")
+	}
+	if len(r.Log.Records) > 0 {
+		page.Diagram = drawRun(r, &diagram.SVG{Title: "The run over time"})
+	}
+	return page, nil
+}
+
+// runWithoutSearches executes the run that a link selects. A file, like a link, holds no verdict of
+// a search, so its reader's browser does the searching.
+func runWithoutSearches(file *scenario.File, view link.View) (*scenario.Run, error) {
+	if view.Case >= file.CaseCount() || view.Run >= file.RunsOf(view.Case) {
+		return nil, errors.New("the link selects a case or a run that its scenario does not have")
+	}
+	s, err := file.Expand(view.Case, view.Run)
+	if err != nil {
+		return nil, err
+	}
+
+	setup := scenario.Setup{File: file.Name}
+	if view.HasControl {
+		setup.Control = view.Control + 1
+	}
+	if setup.Control > len(s.Controls) {
+		return nil, errors.New("the link selects a control that its scenario does not have")
+	}
+	r, err := scenario.Begin(s, setup)
+	if err != nil {
+		return nil, err
+	}
+
+	for !r.Ended() && !r.Searching() {
+		r.Advance(256)
+	}
+	return r, r.Err()
+}
+
+func drawRun(r *scenario.Run, picture *diagram.SVG) []byte {
+	options := diagram.Options{
+		Words:  r.Words(""),
+		Beats:  r.Beats(),
+		Detail: diagram.Story,
+	}
+	return diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options, picture)
+}
