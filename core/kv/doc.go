@@ -146,12 +146,23 @@
 // Nodes are upgraded one at a time, yet every replica must respond to a command in the same way. A
 // new kind of command therefore cannot be used until all nodes support it. The log records the
 // cluster's feature level ([Store.Level]). The driver raises it with OpLevel when a feature needs a
-// higher level and every node is known to support that level. To add an operation, or to change the
-// meaning of one:
+// higher level and every node is known to support that level. To add an operation:
 //
-//   - increment the constant [Level], which nodes exchange in their handshakes;
-//   - enter the new level in featureLevelByOp, so that the operation is Malformed below it;
-//   - write any new state to the snapshot only if the store is at that level or above.
+//  1. Increment the constant [Level], which nodes exchange in their handshakes, and extend the
+//     table below and the one in core/docs/compatibility.md.
+//  2. Append the operation to the constants of [Op]. Enter the new level in featureLevelByOp, so
+//     that the operation is Malformed below it. [LevelNeeded] does not look into transactions, so
+//     extend it if you allow the operation in one.
+//  3. Encode it in request_codec.go and response_codec.go, and validate it in [Request.Check].
+//  4. Execute it in checkPreconditions and runOp. If it only reads, list it in [Request.ReadOnly].
+//  5. Count the data that it adds in [Request.PutBytes], on which the quota and the NOSPACE alarm
+//     rely. If its work depends on what the store holds, add it to [WorkOf] and to the [Cost].
+//  6. Give it permissions in userMayExecute, or only root can use it.
+//  7. Write any new state to the snapshot only if the store is at the new level or above.
+//  8. Record it in recordWrite in native/internal/audit, and name it for traces in
+//     storeCodec.Describe in native/node. Add an example to that package's operations_test.go.
+//
+// To change the meaning of an operation, increment Level too, and keep the old meaning below it.
 //
 // Once the level has been raised, older releases cannot join the cluster, and nodes cannot be
 // downgraded to them. Log entries that are not store commands, such as those of package paxos, are

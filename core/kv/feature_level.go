@@ -18,6 +18,7 @@ var featureLevelByOp = [numOpKinds]uint16{
 	OpAlarm: 1,
 	OpAuth:  authFeatureLevel,
 	OpMemo:  metadataFeatureLevel,
+	OpPart:  LargeLevel,
 }
 
 // Level returns the feature level set by the commands applied so far. If it exceeds the constant
@@ -29,19 +30,27 @@ func (s *Store) Level() uint16 { return s.featureLevel }
 // commands that need it.
 func (s *Store) raiseFeatureLevel(to uint16) { s.featureLevel = max(s.featureLevel, to) }
 
-// LevelNeeded returns the feature level that a command requires. A server must make sure that the
-// cluster is at that level before it proposes the command.
+// LevelNeeded returns the feature level that a command requires, which is the highest of those of
+// its operation, its caller and its size. A server must make sure that the cluster is at that level
+// before it proposes the command.
 func LevelNeeded(command []byte) uint16 {
-	if isLargeCommand(command) || OpOf(command) == OpPart {
-		return LargeLevel
+	var level uint16
+	op := OpOf(command)
+	if op < numOpKinds {
+		level = featureLevelByOp[op]
 	}
-	if len(command) > 0 && command[0] == authRequestFormatVersion {
-		return authFeatureLevel
+
+	switch {
+	case len(command) == 0:
+		return 0
+	case isLargeCommand(command), op == OpPart:
+		return max(level, LargeLevel)
+	case command[0] == authRequestFormatVersion:
+		return max(level, authFeatureLevel)
+	case command[0] == formatVersion:
+		return level
 	}
-	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(numOpKinds) {
-		return featureLevelByOp[command[1]]
-	}
-	return 0
+	return 0 // an unknown format is Malformed at every level
 }
 
 // RaisesLevel reports whether a command is an OpLevel. Only a server may propose one, never a

@@ -45,7 +45,7 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	case kv.OpOf(command) == kv.OpLeaseGrant:
 		return n.grantLease(ctx, command)
 	case size > n.cfg.Limits.EntryBytes && size <= kv.MaxLargeBytes &&
-		kv.LevelNeeded(command) == kv.LargeLevel:
+		kv.LevelNeeded(command) >= kv.LargeLevel:
 		return n.proposeInParts(ctx, command, cost.Work)
 	}
 	return n.engine.Do(withWork(ctx, cost.Work), bytes.Clone(command))
