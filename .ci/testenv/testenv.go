@@ -7,13 +7,14 @@
 //
 // The package also lists the earlier releases, reads and writes the test data that pins them, and
 // can turn off Go's cache of test results. Tests and benchmarks share its Fetch and Median, and
-// tests get their servers' ports from it.
+// tests get their servers' ports from it. Importing it hides the settings of the user's shell.
 package testenv
 
 import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -41,6 +42,29 @@ func Slow(t testing.TB) {
 	if testing.Short() {
 		t.Skip("this test runs in `make test-full`")
 	}
+}
+
+// ShortByDefault selects short mode for a plain `go test`, whose limit of ten minutes the slow
+// tests of a large package could exceed. They still run with -run, or with another -timeout, as the
+// Makefile gives. Call it in TestMain.
+func ShortByDefault() {
+	flag.Parse()
+	value := func(name string) flag.Value { return flag.Lookup("test." + name).Value }
+	if value("run").String() == "" && value("timeout").String() == "10m0s" {
+		_ = value("short").Set("true") // a boolean flag accepts this
+	}
+}
+
+// NodeModules returns an error unless Node is installed, and the npm packages of a folder. The
+// folder is relative to root, which is the path of the repository.
+func NodeModules(root, folder string) error {
+	if _, err := exec.LookPath("node"); err != nil {
+		return errors.New("cannot find node on PATH; install Node 20 or later")
+	}
+	if _, err := os.Stat(filepath.Join(root, folder, "node_modules/.package-lock.json")); err != nil {
+		return fmt.Errorf("the npm packages are not installed; run .ci/setup npm %s", folder)
+	}
+	return nil
 }
 
 // Soak skips a test unless SYNOD_SOAK is set, as it is in `make soak`. It is for tests that are

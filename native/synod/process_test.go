@@ -43,6 +43,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
+	testenv.ShortByDefault()
 	code := m.Run()
 	tools.remove()
 	os.Exit(code)

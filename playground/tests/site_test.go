@@ -35,6 +35,9 @@ var (
 func TestMain(m *testing.M) { os.Exit(runTests(m)) }
 
 func runTests(m *testing.M) int {
+	if missing := testenv.NodeModules("../..", "playground"); missing != nil {
+		return skipAll(missing)
+	}
 	chromium, missing := testenv.Chromium()
 	if missing != nil {
 		return skipAll(missing)
@@ -75,7 +78,7 @@ func runTests(m *testing.M) int {
 	return status
 }
 
-// skipAll records that this machine has no working browser, and returns the exit status.
+// skipAll records that this machine cannot build or show the page, and returns the exit status.
 func skipAll(reason error) int {
 	if err := testenv.Skipped("playground/tests", reason.Error()); err != nil {
 		fmt.Println(err)

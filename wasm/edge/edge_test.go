@@ -100,6 +100,9 @@ func buildWorker(t testing.TB) (dir string) {
 	if made := os.Getenv("SYNOD_EDGE"); made != "" {
 		require.NoError(t, os.CopyFS(out, os.DirFS(made)))
 	} else {
+		if missing := testenv.NodeModules("../..", "wasm/edge"); missing != nil {
+			testenv.Missing(t, "%v", missing)
+		}
 		mustRun(t, "go", "run", "./pack", "-o", out)
 	}
 	for _, name := range []string{"config.capnp", "entry.mjs", "testdata/probe.mjs"} {
