@@ -10,6 +10,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
+	"github.com/synodlab/synod/native/node"
 )
 
 func putCommand(key string) []byte {
@@ -35,7 +39,20 @@ func bytesPerPut(t *testing.T, n Node, between func()) uint64 {
 }
 
 func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
-	n := newReplica(t, nil)
+	// On a slow disk, every put would last long enough to include the allocations of a timer.
+	config := node.Config{
+		Dir:          t.TempDir(),
+		Cluster:      "test",
+		Node:         1,
+		Peers:        map[paxos.NodeID]string{1: "127.0.0.1:2380"},
+		SegmentBytes: 16 << 20,
+		FlightBytes:  -1,
+	}
+	base.SetOverride(&config, func(c *base.Config) { c.Files = memfs.New(4 << 30).Mount() })
+	opened, err := node.Open(config)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, opened.Close()) })
+	n := FromNode(opened)
 	alone := bytesPerPut(t, n, func() {})
 
 	w := openWatch(t, serve(t, n))

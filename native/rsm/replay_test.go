@@ -17,6 +17,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -182,7 +183,7 @@ func TestFaultyDeployToAMajorityLeavesTheRightNodeInService(t *testing.T) {
 			return errors.Is(r.groups[node].Backup(t.Context(), io.Discard), base.ErrReplayChanged)
 		})
 		require.NoError(t, r.groups[3].Backup(t.Context(), io.Discard))
-		require.NotContains(t, r.healthMessages(node), "empty its data directory")
+		require.NotContains(t, r.healthMessages(node), health.Diverged.New().Do)
 		r.run(wallet{version: 1}, node)
 		require.NoError(t, r.groups[node].ReadStale(t.Context(), nil))
 		r.awaitServing(node)
