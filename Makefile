@@ -171,8 +171,9 @@ package:
 	$(MAKE) npm
 	cd bin/package && sha256sum * > SHA256SUMS
 
-## audit-package: check the executables of `make package` for known vulnerabilities
+## audit-package: check the code that `make package` ships for known vulnerabilities
 audit-package:
+	npm --prefix playground audit --package-lock-only --omit dev --audit-level high
 	program=$$(mktemp); trap 'rm -f "$$program"' EXIT; \
 	for archive in bin/package/*.tar.gz; do \
 	  tar -xzOf "$$archive" "$$(basename "$$archive" .tar.gz)/synod" > "$$program"; \

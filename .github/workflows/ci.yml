@@ -21,8 +21,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # These are `make test`, the parts of `make test-full`, and the audit of the dependencies.
-        target: [test, check, unit, simulation, race, command-tests, wasm-hosts, page-tests, audit]
+        # These are `make test` and the parts of `make test-full`.
+        target: [test, check, unit, simulation, race, command-tests, wasm-hosts, page-tests]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -33,6 +33,23 @@ jobs:
       - if: matrix.target == 'page-tests' # Here, the browser tests of the soak run too.
         run: .ci/setup firefox && echo SYNOD_SOAK=1 >> "$GITHUB_ENV"
       - run: make ${{ matrix.target }}
+
+  # This audit includes the build tools, whose advisories must not block a release. A tag waits for
+  # `make audit-package` instead.
+  audit:
+    if: github.ref_type != 'tag'
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: make audit
 
   # This job tries the README's two commands. It has never run, so it is allowed to fail.
   macos:

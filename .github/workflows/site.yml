@@ -30,14 +30,14 @@ jobs:
         with:
           node-version: 22
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: make site PUBLIC_URL="$BASE_URL/"
         env:
           BASE_URL: ${{ steps.pages.outputs.base_url }}
           SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}
           SOURCE_REF: ${{ github.sha }}
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: bin/site
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -37,7 +37,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: make ${{ matrix.target }}
       - if: failure() && matrix.target == 'soak-faults'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: fault-logs
           path: bin/fault-logs

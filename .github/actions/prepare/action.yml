@@ -23,7 +23,7 @@ runs:
         echo "modules=$(go env GOMODCACHE)" >> "$GITHUB_OUTPUT"
         echo "week=$(go env GOVERSION)-$(date +%G-%V)" >> "$GITHUB_OUTPUT"
     # A saved cache never changes. A new one each week stays current, without growing forever.
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: |
           ${{ steps.go.outputs.build }}
