@@ -13,7 +13,7 @@ import (
 // No scenario should make this protocol fail, unless a disk loses durable writes, a clock drifts
 // too far under a lease, or reads=local bypasses the replica. The scenarios in library/pitfalls run
 // it for comparison with each mistake that they show. It is the last protocol in Meling's slides on
-// Paxos (algorithm A-M15, scenario M-55).
+// Paxos (scenario M-55).
 var multiPaxosProtocol = Protocol{
 	Name:    "multi-paxos",
 	Title:   "Multi-Paxos, the production replica",

@@ -15,8 +15,7 @@ import (
 // They can drop messages or send them to more nodes, but cannot break a rule of Paxos. The protocol
 // named textbook has options for that.
 //
-// The introductions to Paxos that the scenario library follows all teach this algorithm (A-M16,
-// A-L4 to A-L6, A-K3, A-T2, A-E6, A-E7, A-E9).
+// The introductions to Paxos that the scenario library follows all teach this algorithm.
 var paxosProtocol = Protocol{
 	Name:  "paxos",
 	Title: "Paxos for a single value",

@@ -161,7 +161,7 @@ type Option struct {
 type Protocol struct {
 	Name    string
 	Title   string
-	Seeds   []string // IDs of the published algorithms that it implements, such as A-E8
+	Seeds   []string // opaque labels of the published algorithms that it implements
 	Options []Option
 	Kinds   []Kind
 	Rows    []Row

@@ -14,7 +14,7 @@ import (
 // real implementations have made.
 //
 // The protocol fails only if such an option is set. Each option's description names the scenarios
-// that show the failure. Some of the variants come from Marshall's slides on Paxos (A-T1).
+// that show the failure. Some of the variants come from Marshall's slides on Paxos.
 var textbookProtocol = Protocol{
 	Name:     "textbook",
 	Title:    "Textbook Paxos, with options that break its rules",

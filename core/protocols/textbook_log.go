@@ -11,7 +11,7 @@ import (
 //
 // Each option breaks one of the rules that a log needs in addition to single-value Paxos. The
 // option's description names the scenarios that show the failure, from B-05 to B-55 in
-// library/pitfalls. The correct variant follows Meling's slides on Paxos (A-M15).
+// library/pitfalls. The correct variant follows Meling's slides on Paxos.
 var textbookLogProtocol = Protocol{
 	Name:  "textbook-log",
 	Title: "Textbook Multi-Paxos, with options that break its rules",

@@ -185,28 +185,10 @@
 // followers that have sent a request in the last three seconds, and have answered no ping within
 // 5 ms in that time.
 //
-// # Hand-overs
+// # Hand-overs and automatic replacement
 //
-// A leader hands over to a voter with a higher priority once that voter has met all of these
-// conditions throughout a probation:
-//
-//   - It has not restarted, and is not stopping.
-//   - It applies commands within an election timeout and one second.
-//   - Its disk has enough space, needs no repair, and finishes writes within half an election
-//     timeout.
-//   - It has a two-way link to every voter that the leader reaches, with a round trip of at most
-//     half an election timeout.
-//
-// The probation is ten election timeouts, and at least 5 s. It doubles each time that the node gets
-// the leadership, up to 64 times that length, and returns to its first length when the node has led
-// for that maximum time. Each node keeps these counts in memory, and forgets them when it restarts.
-//
-// Regardless of priorities and manual transfers, a leader that is stopping hands over to any
-// connected voter. One whose disk has stalled or lacks space does so if the others can continue
-// without that disk. One whose machine has left chosen commands unapplied for 3 s does so if a
-// healthy voter has applied more for at least a second, so it stays if all machines are equally
-// slow. The leader prefers a healthy successor, then the highest priority, and then the longest
-// log.
+// Package placement specifies when a leader hands over, and when it gives the vote of a lost disk
+// to a new one.
 //
 // # Bootstrap
 //
@@ -231,27 +213,6 @@
 // A node is dialed both at the address in the dialer's configuration and at the address that it
 // announces in its handshake. Nodes share the addresses of their connected peers and of voters that
 // are down, and save them in the data directory.
-//
-// # Automatic replacement
-//
-// With Config.AutoReplace, the leader gives the vote of a lost disk to the node's new disk. It
-// counts only the time in which it has led, and in which every other voter has confirmed that the
-// old disk is absent. The count starts again in these cases:
-//
-//   - The old disk connects to any voter. That includes a connection that is refused because the
-//     disk has lost records, its node number is in use, its version is too old, or its certificate
-//     is invalid.
-//   - A voter dials the node, and either end refuses the connection, for example for an expired
-//     certificate.
-//   - Two different new disks use the node's number, at the same time or in turn.
-//   - The leader changes or is paused, or the set of voters changes.
-//   - Another voter restarts, or sends no report for an election timeout plus one second. A
-//     follower waits for twice that time before it confirms an absence.
-//
-// An old disk that no voter can detect counts as absent. That is so if it is cut off from all
-// voters, or if the new disk answers at another address and the old one has a revoked certificate
-// or does not trust those of the voters. A copy of a directory that was made before the node first
-// caught up counts as a new disk.
 //
 // # Disks that lose data
 //

@@ -10,8 +10,10 @@
 //
 // A leader hands over to a voter with a higher priority once that has been healthy for ten election
 // timeouts, and at least 5 s. This wait doubles each time that the voter takes over, up to about 11
-// minutes by default. To count as healthy, its disk writes and round trips must take at most half
-// an election timeout.
+// minutes by default. It starts over once the voter has led for that long, or when the node that
+// counts it restarts. A healthy voter is not stopping, applies commands within an election timeout
+// plus one second, has enough space, needs no repair, and reaches every voter that the leader does.
+// Its disk writes and round trips take at most half an election timeout.
 //
 // Regardless of priorities, a leader also hands over in these cases:
 //
@@ -24,6 +26,7 @@
 // 5 s grow in proportion to an election timeout of over a second. A witness does not count, so a
 // cluster that has one never moves its leader for this reason. The successor is a healthy voter if
 // there is one, and never one that is known to have a wrong state or a full or failing disk.
+// After health, the highest priority decides, and then the longest log.
 //
 // A leader may fill its links itself, as its successor would. It therefore waits 24 times as long
 // while it sends over 64 KiB a second, and over twice as much as when its links were last clear.
@@ -46,6 +49,11 @@
 //     an expired certificate.
 //   - A second new disk uses the node's number.
 //   - The leader or the set of voters changes, or a voter restarts or is silent for about 2 s.
+//
+// An old disk that no voter can detect counts as absent. That is so if it is cut off from all
+// voters, or if the new disk answers at another address and the old one has a revoked certificate
+// or does not trust those of the voters. A copy of a directory that was made before the node first
+// caught up counts as a new disk.
 package placement
 
 import (

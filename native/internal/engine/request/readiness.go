@@ -27,7 +27,7 @@ type Readiness struct {
 
 	ready       chan struct{} // closed once the disk has held the complete state
 	catchUpRead *Read         // the pending read that detects catch-up, or nil
-	catchUpLSN  paxos.LSN     // IncompleteFile is removed once this record is durable; 0 afterwards
+	catchUpLSN  paxos.LSN     // INCOMPLETE is removed once this record is durable; 0 afterwards
 
 	fresh bool // see Fresh
 
@@ -83,7 +83,7 @@ func (r *Readiness) Check() (reached bool) {
 		r.caughtUp.Store(r.catchUpRead.err == nil)
 		r.catchUpRead = nil
 		if r.caughtUp.Load() && !base.Closed(r.ready) {
-			// A crash would lose the records that are not durable yet, so keep IncompleteFile until
+			// A crash would lose the records that are not durable yet, so keep INCOMPLETE until
 			// they are.
 			r.catchUpLSN = r.replica.Written()
 			close(r.ready)

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
-// SideFiles owns the small files in the data directory, which sidenames.go lists. It knows what
+// SideFiles owns the small files in the data directory, which package datafile lists. It knows what
 // each file holds and what it should hold, and writes it in the background until the two agree. No
 // vote depends on these files, so a failed write is only logged. While the device is failing,
 // package disk refuses each retry before it has changed anything.
