@@ -495,8 +495,7 @@ short-tests:
 	@echo "== Testing in a browser and in a Worker"
 # The tests of the command and of package rsm have run real clusters. These tests try the other uses
 # from end to end: learning and searching in a browser, sharing a run, and embedding in a Worker.
-	$(built) go test -run 'HomePageRuns|PuzzleIsSolved|NewUserFindsAndShares|SavedPageOpens' \
-	  ./playground/tests
+	$(built) go test -run 'HomePageRuns|PuzzleIsSolved|NewUserFinds|SavedPageOpens' ./playground/tests
 	$(built) go test -run PackageWorksInWorkerd ./wasm/npm
 short-checks:
 	nice -n 19 $(MAKE) proof-if-possible

@@ -9,8 +9,8 @@ import (
 	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
-	"github.com/synodlab/synod/native/synod/internal/webpage"
 	"github.com/synodlab/synod/playground/lessons"
 )
 
