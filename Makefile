@@ -306,6 +306,14 @@ differential: bin/synod
 	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./differential \
 	  $(if $(SEED),-seed $(SEED))
 
+## etcd-modules: test the packages that use etcd's Go modules with version 3.7 of those
+etcd-modules: newer = $(shell awk '/etcd.api.v3/ { print $$2 }' native/bench/node/etcd.mod)
+etcd-modules:
+	mkdir -p bin && cp go.mod bin/etcd.mod && cp go.sum bin/etcd.sum
+	go get -modfile=bin/etcd.mod go.etcd.io/etcd/{api,client/pkg,client,pkg,server}/v3@$(newer)
+	go test -modfile=bin/etcd.mod -mod=mod -timeout 20m ./native/{etcd,pipeline,snapfile,web} \
+	  ./native/internal/rpc/...
+
 ## soak: run the long tests: `make mutants mutants-sim` and the targets below (needs 4 GB)
 soak: mutants mutants-sim soak-tests soak-clients soak-faults soak-containers soak-seeds \
   soak-search soak-parsers soak-delays
@@ -338,8 +346,8 @@ soak-tests: build systems wasm-core allocations
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...
 
-## soak-clients: run `make programs differential`, and the tests of Kubernetes, etcd and its clients
-soak-clients: programs differential
+## soak-clients: run `make programs differential etcd-modules`, and the tests of etcd and its users
+soak-clients: programs differential etcd-modules
 	.ci/goclients/run
 	.ci/kubernetes/run
 	.ci/setup npm .ci/etcd3

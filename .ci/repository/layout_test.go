@@ -90,7 +90,7 @@ var importRules = []importRule{
 		thirdParty: []string{"*"}},
 	{dir: "native/etcd", ownDirs: []string{"core/paxos", "core/kv", "native/node",
 		"native/snapfile", "native/internal/bufpool", "native/internal/sysmem",
-		"native/internal/usage",
+		"native/internal/usage", "native/internal/pbwire",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire",
 		"native/internal/engine/base", "native/internal/notice", "native/internal/health"},
 		thirdParty: []string{"*"}},

@@ -54,8 +54,21 @@ func TestProtocolExampleWorksInAModuleOfItsOwn(t *testing.T) {
 	runGuide(t, pageSection(t, examplesPage, "Searching a protocol of your own"))
 }
 
+const etcdClientModule = "go.etcd.io/etcd/client/v3"
+
 func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
-	runGuide(t, goGuideIn(t, "native/docs/embedding.md"))
+	t.Parallel()
+	guide := goGuideIn(t, "native/docs/embedding.md")
+	// `go mod tidy` would take the newest client, which depends on the module cache and on the day.
+	for _, version := range []string{
+		requiredVersion(t, "go.mod", etcdClientModule),
+		requiredVersion(t, "native/bench/node/etcd.mod", etcdClientModule),
+	} {
+		t.Run(version, func(t *testing.T) {
+			pin := "go mod edit -require " + etcdClientModule + "@" + version
+			runGuide(t, insertBefore(t, guide, "go mod tidy", pin))
+		})
+	}
 }
 
 // guidePrelude runs before a guide's commands. Modules come from the module cache or else the

@@ -19,7 +19,7 @@ func BenchmarkPipelinedPuts(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		put.Key = strconv.AppendInt(put.Key[:0], int64(i%keys), 10)
 		var answer pipeline.Record
-		err := c.Send(uint32(i), pipeline.Put, put)
+		err := c.Send(uint32(i), pipeline.Put, pipeline.Adapt(put))
 		if err == nil && i >= outstanding {
 			answer, err = c.Receive()
 		}

@@ -6,12 +6,12 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
-	"github.com/synodlab/synod/native/pipeline"
 )
 
 // protoCodec encodes etcd's messages once, directly into the buffer that is sent. gRPC's default
-// codec cannot ask these older message types for their size, so it encodes them twice and copies
+// codec cannot ask the messages of etcd 3.6 for their size, so it encodes them twice and copies
 // the result. That would triple the memory of a large range response, and double the work for
 // watches.
 type protoCodec struct{ encoding.CodecV2 }
@@ -29,8 +29,8 @@ func (c protoCodec) Marshal(v any) (mem.BufferSlice, error) {
 		return r.encode()
 	case zeroCopyRangeResponse:
 		return encodeInPieces(r.RangeResponse, 0) // allocate only as much as each piece needs
-	case pipeline.Message:
-		size := r.Size()
+	case pbwire.Message:
+		size := pbwire.Size(r)
 		if _, watch := v.(*pb.WatchResponse); watch && size >= largeResponseBytes {
 			return encodeInPieces(r, 4<<10) // small, because no limit counts the unused space
 		}
@@ -39,7 +39,7 @@ func (c protoCodec) Marshal(v any) (mem.BufferSlice, error) {
 	return c.CodecV2.Marshal(v)
 }
 
-func encodeInPieces(m pipeline.Message, pieceBytes int) (mem.BufferSlice, error) {
+func encodeInPieces(m pbwire.Message, pieceBytes int) (mem.BufferSlice, error) {
 	e := responseEncoder{minBufferBytes: pieceBytes}
 	err := e.encodeResponse(m)
 	e.flush()
@@ -51,8 +51,8 @@ func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 	var bytes int
 	// Values that are not the store's must be copied, or their memory would stay in use uncounted.
 	if r.size.isPlain() || r.size.hasForeignValues {
-		bytes = r.Size()
-		parts, err = encodeInOneBuffer(r.etcdMessage, bytes)
+		bytes = pbwire.Size(r.Message)
+		parts, err = encodeInOneBuffer(r.Message, bytes)
 	} else {
 		e := responseEncoder{
 			minBufferBytes: encodeBufferBytes,
@@ -61,7 +61,7 @@ func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 		if r.size.pairs == 1 {
 			e.minBufferBytes = 0
 		}
-		err = e.encodeResponse(r.etcdMessage)
+		err = e.encodeResponse(r.Message)
 		e.flush()
 		parts = e.out
 		bytes = e.bufferBytes
@@ -77,15 +77,15 @@ func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 	return append(parts, r.end), nil
 }
 
-func encodeInOneBuffer(m pipeline.Message, size int) (mem.BufferSlice, error) {
+func encodeInOneBuffer(m pbwire.Message, size int) (mem.BufferSlice, error) {
 	if mem.IsBelowBufferPoolingThreshold(size) {
 		b := make([]byte, size)
-		_, err := m.MarshalToSizedBuffer(b)
+		_, err := pbwire.MarshalExact(m, b)
 		return mem.BufferSlice{mem.SliceBuffer(b)}, err
 	}
 	pool := &messageBufferPool
 	b := pool.Get(size)
-	if _, err := m.MarshalToSizedBuffer(*b); err != nil {
+	if _, err := pbwire.MarshalExact(m, *b); err != nil {
 		pool.Put(b)
 		return nil, err
 	}

@@ -35,6 +35,13 @@ func TestCodecOutputMatchesTheDefaultGRPCCodec(t *testing.T) {
 	require.Error(t, err)
 }
 
+func TestDefaultGRPCCodecEncodesAHeldResponse(t *testing.T) {
+	response := &pb.RangeResponse{Count: 3}
+	got, err := newProtoCodec().CodecV2.Marshal(&heldResponse{Message: response})
+	require.NoError(t, err)
+	require.Equal(t, mustMarshal(t, response), got.Materialize())
+}
+
 func BenchmarkEncoding(b *testing.B) {
 	r := &pb.RangeResponse{}
 	for range 1000 {

@@ -5,6 +5,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // unmarshalRequest decodes any request of the KV service into r, using the generated code. local
@@ -13,20 +14,20 @@ func unmarshalRequest(op kv.Op, message []byte, l *Limits, r *kv.Request) (local
 	switch op {
 	case kv.OpRange:
 		var in pb.RangeRequest
-		ok = in.Unmarshal(message) == nil
+		ok = pbwire.Unmarshal(&in, message) == nil
 		*r = rangeFromProto(&in)
 		local = in.Serializable
 	case kv.OpPut:
 		var in pb.PutRequest
-		ok = in.Unmarshal(message) == nil
+		ok = pbwire.Unmarshal(&in, message) == nil
 		*r = putFromProto(&in)
 	case kv.OpDelete:
 		var in pb.DeleteRangeRequest
-		ok = in.Unmarshal(message) == nil
+		ok = pbwire.Unmarshal(&in, message) == nil
 		*r = deleteFromProto(&in)
 	case kv.OpTxn:
 		var in pb.TxnRequest
-		ok = l.checkEncodedTxn(message) == nil && in.Unmarshal(message) == nil &&
+		ok = l.checkEncodedTxn(message) == nil && pbwire.Unmarshal(&in, message) == nil &&
 			l.checkTxn(&in) == nil
 		if ok {
 			*r = txnFromProto(&in)

@@ -8,18 +8,17 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
-type marshaler interface{ Marshal() ([]byte, error) }
-
-func mustMarshal(t testing.TB, m marshaler) []byte {
-	b, err := m.Marshal()
+func mustMarshal(t testing.TB, m pbwire.Message) []byte {
+	b, err := pbwire.Marshal(m)
 	require.NoError(t, err)
 	return b
 }
 
 // sampleRequests returns requests that together use every field that a decoder knows.
-func sampleRequests() map[kv.Op][]marshaler {
+func sampleRequests() map[kv.Op][]pbwire.Message {
 	a, z := []byte("a"), []byte("z")
 	read := &pb.RangeRequest{Key: a, RangeEnd: z, Limit: 3, Revision: -4, SortOrder: 1,
 		SortTarget: 2, Serializable: true, MinModRevision: 5, MaxModRevision: 6,
@@ -29,7 +28,7 @@ func sampleRequests() map[kv.Op][]marshaler {
 	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: read}},
 		{Request: &pb.RequestOp_RequestPut{RequestPut: put}},
 		{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: remove}}}
-	all := map[kv.Op][]marshaler{
+	all := map[kv.Op][]pbwire.Message{
 		kv.OpRange:  {read, &pb.RangeRequest{KeysOnly: true}, &pb.RangeRequest{CountOnly: true}},
 		kv.OpPut:    {put, &pb.PutRequest{IgnoreValue: true}, &pb.PutRequest{IgnoreLease: true}},
 		kv.OpDelete: {remove},

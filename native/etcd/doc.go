@@ -1,15 +1,15 @@
 // Package etcd lets you serve the etcd v3 gRPC API from an embedded node, so that etcdctl
 // and etcd's client libraries work unchanged.
 //
-// It needs version 3.6 of etcd's Go modules, and does not compile with 3.7.
+// It works with versions 3.6 and 3.7 of etcd's Go modules.
 //
 // # Supported services
 //
 //	KV           Range, RangeStream, Put, DeleteRange, Txn, Compact
 //	Lease        LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive, LeaseLeases
 //	Watch        all methods, if the Node is a [Follower]
-//	Lock         etcd's own implementation, on top of the three services above
-//	Election     etcd's own implementation, like Lock
+//	Lock         etcd's package concurrency, on top of the three services above
+//	Election     likewise
 //	Maintenance  Status, Alarm, Defragment, Hash, HashKV, MoveLeader, Snapshot
 //	Cluster      MemberList, MemberAdd, MemberUpdate, MemberPromote, MemberRemove
 //	Auth         all methods, if the Node is an [Authority]

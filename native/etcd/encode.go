@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
-	"github.com/synodlab/synod/native/pipeline"
 )
 
 const (
@@ -101,7 +101,7 @@ func (e *responseEncoder) encodeKeyValue(field protowire.Number, p *mvccpb.KeyVa
 
 	b := e.grow(numbers + len(p.Key) + len(copied))
 	b = protowire.AppendTag(b, field, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(p.Size()))
+	b = protowire.AppendVarint(b, uint64(pbwire.Size(p)))
 	if len(p.Key) > 0 {
 		b = protowire.AppendTag(b, kvKeyField, protowire.BytesType)
 		b = protowire.AppendBytes(b, p.Key)
@@ -132,7 +132,7 @@ func appendVarintField(b []byte, field protowire.Number, n int64) []byte {
 }
 
 // encodeResponse encodes a message. It shares the large values of the KV and Watch services.
-func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
+func (e *responseEncoder) encodeResponse(m pbwire.Message) error {
 	switch r := m.(type) {
 	case *pb.RangeResponse:
 		rest := &pb.RangeResponse{Header: r.Header}
@@ -161,8 +161,8 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 		err := e.encodeIntoOwnBuffer(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
 		for i := 0; i < len(r.Responses) && err == nil; i++ {
 			field, inner := unwrapResponseOp(r.Responses[i])
-			e.beginField(txnResponsesField, r.Responses[i].Size())
-			e.beginField(field, inner.Size())
+			e.beginField(txnResponsesField, pbwire.Size(r.Responses[i]))
+			e.beginField(field, pbwire.Size(inner))
 			err = e.encodeResponse(inner)
 		}
 		return err
@@ -172,7 +172,7 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 }
 
 func (e *responseEncoder) encodeEvent(event *mvccpb.Event) {
-	e.beginField(watchEventsField, event.Size())
+	e.beginField(watchEventsField, pbwire.Size(event))
 	const typeBytes = 2
 	e.buf = appendVarintField(e.grow(typeBytes), eventTypeField, int64(event.Type))
 	if event.Kv != nil {
@@ -183,7 +183,7 @@ func (e *responseEncoder) encodeEvent(event *mvccpb.Event) {
 	}
 }
 
-func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
+func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pbwire.Message) {
 	switch r := op.Response.(type) {
 	case *pb.ResponseOp_ResponseRange:
 		return responseOpRangeField, r.ResponseRange
@@ -195,7 +195,7 @@ func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
 	return responseOpTxnField, op.GetResponseTxn()
 }
 
-func (e *responseEncoder) encodeWithKeyValues(rest pipeline.Message, field protowire.Number,
+func (e *responseEncoder) encodeWithKeyValues(rest pbwire.Message, field protowire.Number,
 	pairs ...*mvccpb.KeyValue) error {
 	err := e.encodeIntoOwnBuffer(rest)
 	for _, p := range pairs {
@@ -205,11 +205,11 @@ func (e *responseEncoder) encodeWithKeyValues(rest pipeline.Message, field proto
 }
 
 // encodeIntoOwnBuffer encodes m without sharing any of its memory.
-func (e *responseEncoder) encodeIntoOwnBuffer(m pipeline.Message) error {
-	size := m.Size()
+func (e *responseEncoder) encodeIntoOwnBuffer(m pbwire.Message) error {
+	size := pbwire.Size(m)
 	b := e.grow(size)
 	e.buf = b[:len(b)+size]
-	_, err := m.MarshalToSizedBuffer(e.buf[len(b):])
+	_, err := pbwire.MarshalExact(m, e.buf[len(b):])
 	return err
 }
 

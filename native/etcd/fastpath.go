@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/bufpool"
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/node"
 )
@@ -233,7 +234,7 @@ func (c *kvFastPathCall) reply(message any, err error) {
 	c.metrics.endUnary(c.startedAt, err)
 	_, held := message.(*heldResponse) // only the codec releases its memory
 	if call, ok := c.call.(*rpc.Call); !ok || err != nil || held ||
-		!call.TryAnswer(message.(rpc.Sized)) {
+		!call.TryAnswer(pbwire.Adapt(message.(pbwire.Message))) {
 		c.call.Answer(message, err)
 	}
 }

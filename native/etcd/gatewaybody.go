@@ -111,7 +111,7 @@ func (c *gatewayCall) RecvMsg(v any) error {
 			if txn.refusal != nil {
 				return nil
 			}
-			v = txn.TxnRequest
+			v = txn.Message
 		}
 
 		// The decoder would make two more copies. It is needed only if the body is not one value.

@@ -17,10 +17,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/protoadapt"
 
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/internal/rpc/intake"
-	"github.com/synodlab/synod/native/pipeline"
 )
 
 const (
@@ -78,7 +78,7 @@ type gatewayCall struct {
 	bodyDecoder *json.Decoder // decodes body; nil after the last request
 }
 
-// toProtobufAPIV2 adapts one of etcd's messages, which use the older protobuf API, for protojson.
+// toProtobufAPIV2 adapts one of etcd's messages for protojson. Those of 3.6 use an older API.
 func toProtobufAPIV2(v any) protoadapt.MessageV2 {
 	return protoadapt.MessageV2Of(v.(protoadapt.MessageV1))
 }
@@ -94,12 +94,12 @@ func (c *gatewayCall) SendMsg(v any) error {
 	if held, ok := v.(*heldResponse); ok {
 		defer held.end.Free()
 		held.end.reservation.Sending(held.end.reservation.Bytes())
-		v = held.etcdMessage
+		v = held.Message
 	}
 
 	size := 0
-	if m, ok := v.(pipeline.Message); ok {
-		size = m.Size()
+	if m, ok := v.(pbwire.Message); ok {
+		size = pbwire.Size(m)
 	}
 	// This covers the buffers, and a response that is too small to have a reservation. It also
 	// tells the budget that the call is waiting for its client.

@@ -8,35 +8,30 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
-	"google.golang.org/protobuf/protoadapt"
 
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
-	"github.com/synodlab/synod/native/pipeline"
 )
 
 // This file carries the memory that was reserved for a response from its handler to the transport,
 // which releases it once the client has read the response.
 
-// etcdMessage is one of etcd's protobuf messages. A struct that embeds it works with any codec.
-type etcdMessage interface {
-	protoadapt.MessageV1
-	pipeline.Message
-	Marshal() ([]byte, error)
-}
-
 // heldResponse is a long response together with its reservation.
 type heldResponse struct {
-	etcdMessage
+	pbwire.Message
 	size responseSize
 	end  *responseEnd
 }
+
+// Marshal is called by gRPC's default codec, which an option of NewServer may select.
+func (r *heldResponse) Marshal() ([]byte, error) { return pbwire.Marshal(r.Message) }
 
 // Reserved implements rpc.Reserved.
 func (*heldResponse) Reserved() {}
 
 // attach returns what to pass to the transport for a message, and gives up the reservation.
 func (m *responseMemory) attach(message any) any {
-	response, ok := message.(etcdMessage)
+	response, ok := message.(pbwire.Message)
 	if !ok || !m.size.isLong() {
 		m.Release() // the transport counts a short response if it has to wait
 		return message

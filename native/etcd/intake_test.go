@@ -186,7 +186,7 @@ func TestOpenWatchKeepsNoMemoryForItsRequests(t *testing.T) {
 func FuzzLongMessageHasTheSameRecordsAsAShortOne(f *testing.F) {
 	frontend := NewFrontend(newMemoryNode())
 	frontend.Stop()
-	small := pipeline.Append(nil, 1, 2, &pb.PutRequest{Key: []byte("k")})
+	small := pipeline.Append(nil, 1, 2, pipeline.Adapt(&pb.PutRequest{Key: []byte("k")}))
 	for _, size := range []int{0, 65527, 65528, 100_000} {
 		f.Add(pipeline.AppendHeader(bytes.Clone(small), 2, 2, size), uint32(size), small)
 		f.Add(pipeline.AppendHeader(nil, 2, 2, size+1), uint32(size), []byte{})

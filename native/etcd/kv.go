@@ -45,7 +45,7 @@ func (s *kvServer) decodeRequest(decode func(any) error, request any) (refusal, 
 	if !isTxn || s.transport == foreignTransport {
 		return nil, decode(request)
 	}
-	limited := limitedTxn{TxnRequest: txn, limits: &s.limits}
+	limited := limitedTxn{Message: txn, limits: &s.limits}
 	err = decode(&limited)
 	return limited.refusal, err
 }

@@ -129,7 +129,7 @@ func TestKeepAliveStreamAnswersAllRequestsAfterCloseSend(t *testing.T) {
 		if id%2 == 0 {
 			want.ID, want.TTL = known, 100
 		}
-		require.Equal(t, want, answer)
+		require.EqualExportedValues(t, want, answer)
 	}
 	_, err = stream.Recv()
 	require.ErrorIs(t, err, io.EOF)

@@ -2,116 +2,104 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"time"
+	"errors"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
-	"go.etcd.io/etcd/server/v3/proxy/grpcproxy/adapter"
 	"go.uber.org/zap"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
-// registerLockAndElection registers etcd's own implementations of the Lock and Election services.
-// They need an etcd client, so they get one that calls the other services in-process. It passes on
-// each call's context, and therefore acts as the calling user.
-func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
-	watches pb.WatchServer) {
+// observerLease is the lease of a session that only reads. A session with lease 0 would grant one.
+const observerLease = -1
+
+// errNoLeaderKey has the same text as etcd's error.
+var errNoLeaderKey = errors.New(`"leader" field must be provided`)
+
+// lockServer serves the Lock and Election services. It runs etcd's package concurrency on behalf of
+// its callers, so they share their queues with programs that use that package themselves.
+type lockServer struct {
+	serviceBase
+	client *clientv3.Client // see lockclient.go
+}
+
+func newLockServer(keys *kvServer, leases *leaseServer, watches *watchServer) lockServer {
 	c := clientv3.NewCtxClient(context.Background(), clientv3.WithZapLogger(zap.NewNop()))
-	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
-	c.Lease = noKeepAliveLeaseClient{
-		clientv3.NewLeaseFromLeaseClient(
-			adapter.LeaseServerToLeaseClient(leases), c, time.Second),
-	}
-	c.Watcher = authBypassWatcher{
-		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c),
-	}
-	lessor := leases.node.lessor
-	client := lockClient{c, leases.serviceBase}
-	lockServer{v3lock.NewLockServer(c), client, lessor}.register(s)
-	electionServer{v3election.NewElectionServer(c), client, lessor, leases.serviceBase}.register(s)
+	c.KV = clientv3.NewKVFromKVClient(localKV{server: keys}, c)
+	c.Lease = localLeases{server: leases}
+	c.Watcher = authBypassWatcher{clientv3.NewWatchFromWatchClient(localWatches{watches}, c)}
+	return lockServer{keys.serviceBase, c}
 }
 
-// lockClient is the client that the Lock and Election services use.
-type lockClient struct {
-	*clientv3.Client
-	server serviceBase
+// sessionOf returns a session for a caller's lease. It renews nothing, and need not be closed.
+func (s lockServer) sessionOf(ctx context.Context, lease int64) (*concurrency.Session, error) {
+	// A client's own context serves only to delete the key of a caller that has stopped waiting. It
+	// may therefore bypass the permission checks, but it names the caller for the audit log.
+	own := base.WithSender(withCaller(context.Background(), trustedCaller), s.authorizedSender(ctx))
+	client := clientv3.NewCtxClient(own, clientv3.WithZapLogger(s.client.GetLogger()))
+	client.KV = s.client.KV
+	client.Lease = s.client.Lease
+	client.Watcher = s.client.Watcher
+
+	return concurrency.NewSession(client, concurrency.WithContext(ctx),
+		concurrency.WithLease(clientv3.LeaseID(lease)))
 }
 
-// forCall returns the client for a call that may wait. The services use a client's own context only
-// to delete the key of a caller that has stopped waiting. That context may therefore bypass the
-// permission checks, but it names the caller for the audit log.
-func (c lockClient) forCall(ctx context.Context) *clientv3.Client {
-	own := base.WithSender(withCaller(context.Background(), trustedCaller),
-		c.server.authorizedSender(ctx))
-	client := clientv3.NewCtxClient(own, clientv3.WithZapLogger(c.GetLogger()))
-	client.KV = c.KV
-	client.Lease = c.Lease
-	client.Watcher = c.Watcher
-	return client
+func (s lockServer) lock(ctx context.Context, r *lockRequest) (*lockResponse, error) {
+	session, err := s.sessionOf(ctx, r.Lease)
+	if err != nil {
+		return nil, err
+	}
+	mutex := concurrency.NewMutex(session, string(r.Name))
+	if err := runUntilNodeStops(ctx, s.node.lessor, mutex.Lock); err != nil {
+		return nil, err
+	}
+
+	// The mutex checks only that its key exists. It may have been deleted and created again, at the
+	// end of the queue.
+	key := []byte(mutex.Key())
+	if _, err := checkLockHolder(ctx, s.client, r.Name, key); err != nil {
+		return nil, err
+	}
+	return &lockResponse{mutex.Header(), key}, nil
 }
 
-// lockServer and electionServer wrap etcd's services to cancel waiting calls when the node stops.
-// Otherwise the embedded client would look for another member forever, and a graceful stop of the
-// server would wait for those calls.
-type (
-	lockServer struct {
-		v3lockpb.LockServer
-		kvClient lockClient
-		lessor   Lessor
+func (s lockServer) unlock(ctx context.Context, r *unlockRequest) (*headerResponse, error) {
+	deleted, err := s.client.Delete(ctx, string(r.Key))
+	if err != nil {
+		return nil, err
 	}
-	electionServer struct {
-		v3electionpb.ElectionServer
-		kvClient lockClient
-		lessor   Lessor
-		serviceBase
-	}
-)
+	return &headerResponse{deleted.Header}, nil
+}
 
-func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
-	answer *v3lockpb.LockResponse, err error) {
-	err = runUntilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
-		answer, err = v3lock.NewLockServer(s.kvClient.forCall(ctx)).Lock(ctx, r)
-		return err
+func (s lockServer) campaign(ctx context.Context, r *campaignRequest) (*campaignResponse, error) {
+	session, err := s.sessionOf(ctx, r.Lease)
+	if err != nil {
+		return nil, err
+	}
+	election := concurrency.NewElection(session, string(r.Name))
+	err = runUntilNodeStops(ctx, s.node.lessor, func(ctx context.Context) error {
+		return election.Campaign(ctx, string(r.Value))
 	})
 	if err != nil {
 		return nil, err
 	}
-	// etcd's service checks only that the key exists. It may have been deleted and created again,
-	// at the end of the queue.
-	if _, err := checkLockHolder(ctx, s.kvClient, r.Name, answer.Key); err != nil {
-		return nil, err
-	}
-	return answer, nil
-}
 
-func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (
-	answer *v3electionpb.CampaignResponse, err error) {
-	err = runUntilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
-		answer, err = v3election.NewElectionServer(s.kvClient.forCall(ctx)).Campaign(ctx, r)
-		return err
-	})
+	// The election waits for the earlier candidates to leave, but never rechecks its own key, which
+	// may have been deleted.
+	key := []byte(election.Key())
+	created, err := checkLockHolder(ctx, s.client, r.Name, key)
 	if err != nil {
 		return nil, err
 	}
-	// etcd's service waits for the earlier candidates to leave, but never rechecks its own key,
-	// which may have been deleted.
-	created, err := checkLockHolder(ctx, s.kvClient, r.Name, answer.Leader.Key)
-	if err != nil {
-		return nil, err
-	}
-	if created != answer.Leader.Rev { // the key belongs to a later campaign with the same lease id
+	if created != election.Rev() { // the key belongs to a later campaign with the same lease id
 		return nil, concurrency.ErrSessionExpired
 	}
-	return answer, nil
+	winner := &leaderKey{Name: r.Name, Key: key, Rev: created, Lease: int64(session.Lease())}
+	return &campaignResponse{election.Header(), winner}, nil
 }
 
 // checkLockHolder checks that key is first in the queue of the lock or election called name, and
@@ -130,43 +118,70 @@ func checkLockHolder(ctx context.Context, keys clientv3.KV,
 	return first.Kvs[0].CreateRevision, nil
 }
 
-func (s electionServer) Observe(r *v3electionpb.LeaderRequest,
-	stream v3electionpb.Election_ObserveServer) error {
-	prefix := string(r.Name) + "/"
-	end := clientv3.GetPrefixRangeEnd(prefix)
-	return runUntilNodeStops(stream.Context(), s.lessor, func(ctx context.Context) error {
-		permit := func() error {
-			return s.checkPermission(ctx, watchAsReadRequest([]byte(prefix), []byte(end)))
-		}
-		err := s.ElectionServer.Observe(r, electionObserveStream{stream, ctx, permit})
-		if err != nil {
-			return err
-		}
-		return permit() // etcd's service ends the stream without an error when a read is refused
+func (s lockServer) proclaim(ctx context.Context, r *proclaimRequest) (*headerResponse, error) {
+	return s.asLeader(ctx, r.Leader, func(e *concurrency.Election) error {
+		return e.Proclaim(ctx, string(r.Value))
 	})
 }
 
-// electionObserveStream wraps an Observe stream with a permission check, and with a context that is
-// also canceled when the node stops.
-type electionObserveStream struct {
-	v3electionpb.Election_ObserveServer
-	ctx             context.Context
-	checkPermission func() error
+func (s lockServer) resign(ctx context.Context, r *resignRequest) (*headerResponse, error) {
+	return s.asLeader(ctx, r.Leader, func(e *concurrency.Election) error { return e.Resign(ctx) })
 }
 
-// Send checks the caller's permission for each message. The watch that feeds the stream bypasses
-// permission checks, so it would keep running after the permission is revoked.
-func (s electionObserveStream) Send(r *v3electionpb.LeaderResponse) error {
-	if err := s.checkPermission(); err != nil {
+// asLeader calls act with the election that a caller claims to have won.
+func (s lockServer) asLeader(ctx context.Context, claim *leaderKey,
+	act func(*concurrency.Election) error) (*headerResponse, error) {
+	if claim == nil {
+		return nil, errNoLeaderKey
+	}
+	session, err := s.sessionOf(ctx, claim.Lease)
+	if err != nil {
+		return nil, err
+	}
+	election := concurrency.ResumeElection(session, string(claim.Name), string(claim.Key), claim.Rev)
+	if err := act(election); err != nil {
+		return nil, err
+	}
+	return &headerResponse{election.Header()}, nil
+}
+
+func (s lockServer) leader(ctx context.Context, r *leaderRequest) (*leaderResponse, error) {
+	first, err := s.client.Get(ctx, string(r.Name)+"/", clientv3.WithFirstCreate()...)
+	if err != nil {
+		return nil, err
+	}
+	if len(first.Kvs) == 0 {
+		return nil, concurrency.ErrElectionNoLeader
+	}
+	return &leaderResponse{first.Header, first.Kvs[0]}, nil
+}
+
+func (s lockServer) observe(ctx context.Context, r *leaderRequest,
+	send func(*leaderResponse) error) error {
+	session, err := s.sessionOf(ctx, observerLease)
+	if err != nil {
 		return err
 	}
-	return s.Election_ObserveServer.Send(r)
+	prefix := string(r.Name) + "/"
+	read := watchAsReadRequest([]byte(prefix), []byte(clientv3.GetPrefixRangeEnd(prefix)))
+
+	return runUntilNodeStops(ctx, s.node.lessor, func(ctx context.Context) error {
+		for change := range concurrency.NewElection(session, string(r.Name)).Observe(ctx) {
+			// The watch bypasses the permission checks, so it would outlast a revocation.
+			if err := s.checkPermission(ctx, read); err != nil {
+				return err
+			}
+			if err := send(&leaderResponse{change.Header, change.Kvs[0]}); err != nil {
+				return err
+			}
+		}
+		// The channel is closed without a reason, which may be that a read was refused.
+		return cmp.Or(ctx.Err(), s.checkPermission(ctx, read))
+	})
 }
 
-// Context implements grpc.ServerStream.
-func (s electionObserveStream) Context() context.Context { return s.ctx }
-
 // runUntilNodeStops calls wait with a context that is also canceled when the node stops.
+// Otherwise the client would look for another member forever, and hold up a graceful stop.
 func runUntilNodeStops(ctx context.Context, node Lessor, wait func(context.Context) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
@@ -182,31 +197,4 @@ func runUntilNodeStops(ctx context.Context, node Lessor, wait func(context.Conte
 		return nodeErrorToGRPC(ErrStopped)
 	}
 	return err
-}
-
-// authBypassWatcher creates watches without permission checks, because the watches of all callers
-// share one stream. This is safe because the Lock and Election services only watch keys that they
-// have just read with the caller's permissions.
-type authBypassWatcher struct{ clientv3.Watcher }
-
-// Watch implements clientv3.Watcher.
-func (w authBypassWatcher) Watch(ctx context.Context, key string,
-	opts ...clientv3.OpOption) clientv3.WatchChan {
-	// Drop the metadata. Otherwise later callers' watches on the shared stream would keep renewing
-	// the first caller's token.
-	ctx = metadata.NewIncomingContext(withCaller(ctx, trustedCaller), nil)
-	return w.Watcher.Watch(ctx, key, opts...)
-}
-
-// noKeepAliveLeaseClient is a clientv3.Lease whose KeepAlive does nothing. The Lock and Election
-// services start a keep-alive and cancel it immediately, because their callers renew the leases
-// themselves. The real client would leave its keep-alive goroutines running forever.
-type noKeepAliveLeaseClient struct{ clientv3.Lease }
-
-// KeepAlive implements clientv3.Lease.
-func (noKeepAliveLeaseClient) KeepAlive(ctx context.Context, _ clientv3.LeaseID) (
-	<-chan *clientv3.LeaseKeepAliveResponse, error) {
-	ended := make(chan *clientv3.LeaseKeepAliveResponse)
-	context.AfterFunc(ctx, func() { close(ended) })
-	return ended, nil
 }

@@ -23,13 +23,20 @@ type transcript struct{ strings.Builder }
 
 var clusterSpecificFields = regexp.MustCompile(`(cluster_id|member_id|raft_term):\d+ ?`)
 
+// stableText returns the text of a message as etcd 3.6 writes it. With 3.7, the brackets differ, and
+// the spaces vary between builds.
+func stableText(m fmt.Stringer) string {
+	text := strings.NewReplacer("{", "<", "}", " >").Replace(m.String())
+	return strings.Join(strings.Fields(text), " ")
+}
+
 func (s *transcript) record(what string, answer fmt.Stringer, err error) {
 	if err != nil {
 		e := status.Convert(err)
 		fmt.Fprintf(s, "%s: %v: %s\n", what, e.Code(), e.Message())
 		return
 	}
-	text := clusterSpecificFields.ReplaceAllString(answer.String(), "")
+	text := clusterSpecificFields.ReplaceAllString(stableText(answer), "")
 	fmt.Fprintf(s, "%s: %s\n", what, strings.TrimSpace(text))
 }
 

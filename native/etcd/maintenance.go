@@ -3,6 +3,8 @@ package etcd
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -40,7 +42,9 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (
 	}
 	status.Alarms.Corrupt |= status.Astray
 	for _, a := range alarmsToProto(status.Alarms) {
-		answer.Errors = append(answer.Errors, a.String())
+		// This is the text of etcd 3.6. That of a.String varies with the version of etcd's modules.
+		text := fmt.Sprintf("memberID:%d alarm:%v ", a.MemberID, a.Alarm)
+		answer.Errors = append(answer.Errors, strings.TrimPrefix(text, "memberID:0 "))
 	}
 
 	return answer, nil

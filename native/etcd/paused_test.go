@@ -21,6 +21,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/pipeline"
@@ -154,7 +155,7 @@ func listByRangeStream(f *pausedFixture, paused bool) func(int) error {
 		for err == nil && all.Header == nil {
 			var chunk rangeStreamChunk
 			if err = s.RecvMsg(&chunk); err == nil {
-				err = all.Unmarshal(chunk.Value)
+				err = pbwire.Unmarshal(&all, chunk.Value)
 			}
 		}
 		return checkCount(len(all.Kvs), err)
@@ -188,13 +189,13 @@ func listByWebSocket(f *pausedFixture, paused bool) func(int) error {
 	f.t.Cleanup(func() { c.Close() })
 	return func(n int) (err error) {
 		for i := 0; i < n && err == nil; i++ {
-			err = c.Send(uint32(i), pipeline.Range, listRequest)
+			err = c.Send(uint32(i), pipeline.Range, pipeline.Adapt(listRequest))
 		}
 		for i := 0; i < n && err == nil; i++ {
 			var record pipeline.Record
 			var answer pb.RangeResponse
 			if record, err = c.Receive(); err == nil {
-				err = errors.Join(record.Err(), answer.Unmarshal(record.Body))
+				err = errors.Join(record.Err(), pbwire.Unmarshal(&answer, record.Body))
 				err = checkCount(len(answer.Kvs), err)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/internal/rpc/intake"
@@ -271,7 +272,8 @@ func (c *webSocketCall) Answer(message any, err error) {
 		header := mem.SliceBuffer(pipeline.AppendHeader(nil, c.id, 0, large.Len()))
 		a.largeRecords = append(a.largeRecords, append(mem.BufferSlice{header}, large...))
 	default:
-		a.smallRecords = pipeline.Append(a.smallRecords, c.id, 0, message.(pipeline.Message))
+		a.smallRecords = pipeline.Append(a.smallRecords, c.id, 0,
+			pipeline.Adapt(message.(pbwire.Message)))
 	}
 
 	// Count in steps, so that a small response does not have to lock the budget.
@@ -295,7 +297,7 @@ func (c *webSocketCall) encodeIfLarge(message any, err error) (
 		parts, err = c.frontend.codec.Marshal(message)
 		return parts, rpc.OwnBytes(parts), err
 	}
-	if !c.account.HasRoom(message.(pipeline.Message).Size()) {
+	if !c.account.HasRoom(pbwire.Size(message.(pbwire.Message))) {
 		return nil, 0, rpc.ErrResponseDropped
 	}
 	return nil, 0, nil

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/pipeline"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -25,8 +26,8 @@ func servePipeline(t testing.TB, n Node) (f *Frontend, c *pipeline.Client, addre
 }
 
 func callPipeline(t *testing.T, c *pipeline.Client, m pipeline.Method,
-	request pipeline.Message) *pipeline.Record {
-	require.NoError(t, c.Send(77, m, request))
+	request pbwire.Message) *pipeline.Record {
+	require.NoError(t, c.Send(77, m, pipeline.Adapt(request)))
 	answer, err := c.Receive()
 	require.NoError(t, err)
 	require.EqualValues(t, 77, answer.ID)
@@ -43,11 +44,11 @@ func TestWebSocketPipelineResponsesMatchGRPCResponses(t *testing.T) {
 		for _, r := range []pb.RangeRequest{{Key: key}, {Key: key, Serializable: true},
 			{Key: key, RangeEnd: []byte{0}}} {
 			var got pb.RangeResponse
-			require.NoError(t, got.Unmarshal(callPipeline(t, c, pipeline.Range, &r).Body))
+			require.NoError(t, pbwire.Unmarshal(&got, callPipeline(t, c, pipeline.Range, &r).Body))
 			require.True(t, bytes.Equal(large, got.Kvs[0].Value))
 		}
 		var txn pb.TxnResponse
-		require.NoError(t, txn.Unmarshal(callPipeline(t, c, pipeline.Txn, &pb.TxnRequest{
+		require.NoError(t, pbwire.Unmarshal(&txn, callPipeline(t, c, pipeline.Txn, &pb.TxnRequest{
 			Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}}).Body))
 		require.EqualValues(t, 3, txn.Header.Revision)
 		compact := &pb.CompactionRequest{Revision: 3}
@@ -73,7 +74,8 @@ func TestWebSocketAPIQueuesExcessRequestsAndAnswersEachOnce(t *testing.T) {
 	var message []byte
 	open := map[uint32]bool{}
 	for id := range uint32(2 * pipeline.MaxOutstanding) {
-		message, open[id] = pipeline.Append(message, id, uint8(pipeline.Put), put), true
+		message = pipeline.Append(message, id, uint8(pipeline.Put), pipeline.Adapt(put))
+		open[id] = true
 	}
 	require.NoError(t, conn.Write(message, false))
 	for len(open) > 0 {

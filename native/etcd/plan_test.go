@@ -18,8 +18,8 @@ func TestUnstartedMembersAreAddedUpdatedAndRemovedAsInEtcd(t *testing.T) {
 	b, c, d := []string{"http://b.test:1"}, []string{"http://c.test:1"}, []string{"http://d.test:1"}
 	voter, err := client.MemberAdd(ctx, b)
 	require.NoError(t, err)
-	require.Equal(t, `ID:2 peerURLs:"http://b.test:1" `, voter.Member.String())
-	require.Equal(t, voter.Member, voter.Members[1])
+	require.Equal(t, `ID:2 peerURLs:"http://b.test:1"`, stableText(voter.Member))
+	require.EqualExportedValues(t, voter.Member, voter.Members[1])
 	_, err = client.MemberAddAsLearner(ctx, c)
 	require.NoError(t, err)
 	put, err := client.Put(ctx, "a", "1")
@@ -49,7 +49,7 @@ func TestUnstartedMembersAreAddedUpdatedAndRemovedAsInEtcd(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, list.Members, 2)
 	require.Equal(t, b, list.Members[0].PeerURLs)
-	require.Equal(t, `ID:3 peerURLs:"http://d.test:1" isLearner:true `, list.Members[1].String())
+	require.Equal(t, `ID:3 peerURLs:"http://d.test:1" isLearner:true`, stableText(list.Members[1]))
 }
 
 func TestConcurrentlyAddedMembersGetDistinctIDs(t *testing.T) {

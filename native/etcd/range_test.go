@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
 )
 
@@ -60,7 +61,7 @@ func TestLargeResponseEncodingMatchesTheDefaultGRPCCodec(t *testing.T) {
 				CreateRevision: number(), ModRevision: number(),
 				Version: number(), Lease: number()})
 		}
-		want, err := r.Marshal()
+		want, err := pbwire.Marshal(r)
 		require.NoError(t, err)
 		got, err := encodeInPieces(r, encodeBufferBytes)
 		require.NoError(t, err)

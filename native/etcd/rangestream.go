@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
 )
 
@@ -156,7 +157,7 @@ func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 
 // flush ends the turn, and sends the chunk.
 func (w *rangeChunkWriter) flush() error {
-	b, err := w.chunk.Marshal()
+	b, err := pbwire.Marshal(&w.chunk)
 	w.leave()
 	if err != nil {
 		return err

@@ -10,6 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // streamRange calls RangeStream, and returns the merged chunks and the size of each. It calls begun
@@ -29,7 +31,7 @@ func streamRange(t *testing.T, c *clientv3.Client, r *pb.RangeRequest, begun fun
 		}
 		require.True(t, merged.Header == nil && merged.Count == 0 && !merged.More,
 			"only the last chunk has these")
-		require.NoError(t, merged.Unmarshal(chunk.Value))
+		require.NoError(t, pbwire.Unmarshal(merged, chunk.Value))
 		sizes = append(sizes, len(chunk.Value))
 		if len(sizes) == 1 && begun != nil {
 			begun()

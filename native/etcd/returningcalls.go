@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc/peer"
+
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 const (
@@ -48,8 +50,8 @@ func (r *returningCalls) note(ctx context.Context, method string, request any) (
 	deadline, _ := ctx.Deadline()
 	id := callIdentity{method: method, deadline: deadline.UnixMilli() / deadlineStep.Milliseconds()}
 	id.connection, _ = peer.FromContext(ctx)
-	if m, ok := request.(interface{ Marshal() ([]byte, error) }); ok {
-		encoded, _ := m.Marshal() // the request has just been decoded, so it can be encoded
+	if m, ok := request.(pbwire.Message); ok {
+		encoded, _ := pbwire.Marshal(m) // the request has just been decoded, so it can be encoded
 		id.request = crc32.ChecksumIEEE(encoded)
 	}
 

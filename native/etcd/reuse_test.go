@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 func TestPooledResponsesEqualNewlyBuiltResponses(t *testing.T) {
@@ -54,7 +55,7 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}
 	for _, c := range []struct {
 		method  string
-		request marshaler
+		request pbwire.Message
 		limit   float64
 	}{
 		{"Put", put, 5},

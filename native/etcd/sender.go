@@ -28,7 +28,7 @@ func (b serviceBase) senderOf(ctx context.Context, user string) base.Sender {
 		if user == "" && p.AuthInfo != nil {
 			s.Certificate = certCommonName(ctx)
 		}
-	} else if client := base.SenderOf(ctx); client.Address != nil { // see lockClient.forCall
+	} else if client := base.SenderOf(ctx); client.Address != nil { // see lockServer.sessionOf
 		s.Address = client.Address
 		s.User = client.User
 		s.Certificate = client.Certificate

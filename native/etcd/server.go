@@ -152,7 +152,7 @@ func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Dura
 		watches.register(s)
 	}
 	if e.node.lessor != nil && e.node.watchSource != nil {
-		registerLockAndElection(s, kvs, leases, watches)
+		newLockServer(kvs, leases, watches).register(s)
 	}
 	return watches
 }

@@ -2,10 +2,12 @@ package etcd
 
 import (
 	"context"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"google.golang.org/grpc"
+
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // This file lists the methods of each service. etcd's generated functions can only register with a
@@ -88,19 +90,35 @@ func (s *authServer) register(r grpc.ServiceRegistrar) {
 
 func (s lockServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "v3lockpb.Lock", s,
-		withUnaryMethod("Lock", s.Lock),
-		withUnaryMethod("Unlock", s.Unlock),
+		withLockMethod("Lock", s.lock),
+		withLockMethod("Unlock", s.unlock),
+	)
+	registerService(r, "v3electionpb.Election", s,
+		withLockMethod("Campaign", s.campaign),
+		withLockMethod("Proclaim", s.proclaim),
+		withLockMethod("Leader", s.leader),
+		withLockMethod("Resign", s.resign),
+		withStreamMethod("Observe", false, s.handleObserve),
 	)
 }
 
-func (s electionServer) register(r grpc.ServiceRegistrar) {
-	registerService(r, "v3electionpb.Election", s,
-		withUnaryMethod("Campaign", s.Campaign),
-		withUnaryMethod("Proclaim", s.Proclaim),
-		withUnaryMethod("Leader", s.Leader),
-		withUnaryMethod("Resign", s.Resign),
-		withServerStreamMethod[v3electionpb.LeaderResponse]("Observe", s.Observe),
-	)
+func (s lockServer) handleObserve(_ any, stream grpc.ServerStream) error {
+	request := new(leaderRequest)
+	in := outerMessage("v3electionpb.LeaderRequest", request)
+	if err := stream.RecvMsg(in); err != nil {
+		return err
+	}
+	if err := convertMessage(request, in); err != nil {
+		return err
+	}
+
+	return s.observe(stream.Context(), request, func(response *leaderResponse) error {
+		out := outerMessage("v3electionpb.LeaderResponse", response)
+		if err := convertMessage(out, response); err != nil {
+			return err
+		}
+		return stream.SendMsg(out)
+	})
 }
 
 // serviceDescOption is a function that adds one method to a service description.
@@ -119,11 +137,42 @@ func registerService(r grpc.ServiceRegistrar, name string, server any,
 func withUnaryMethod[In, Out any](name string,
 	serve func(context.Context, *In) (*Out, error)) serviceDescOption {
 	next := func(ctx context.Context, in any) (any, error) { return serve(ctx, in.(*In)) }
+	return withUnaryHandler(name, func() any { return new(In) }, next)
+}
+
+// withLockMethod is like withUnaryMethod, for the messages of lockmessages.go.
+func withLockMethod[In any, Out pbwire.Message](name string,
+	serve func(context.Context, *In) (Out, error)) serviceDescOption {
+	return func(d *grpc.ServiceDesc) {
+		protoPackage, _, _ := strings.Cut(d.ServiceName, ".")
+		prefix := protoPackage + "." + name
+		newRequest := func() any {
+			return outerMessage(prefix+"Request", any(new(In)).(pbwire.Message))
+		}
+
+		next := func(ctx context.Context, in any) (any, error) {
+			request := new(In)
+			err := convertMessage(any(request).(pbwire.Message), in.(pbwire.Message))
+			if err != nil {
+				return nil, err
+			}
+			response, err := serve(ctx, request)
+			if err != nil {
+				return nil, err
+			}
+			out := outerMessage(prefix+"Response", response)
+			return out, convertMessage(out, response)
+		}
+		withUnaryHandler(name, newRequest, next)(d)
+	}
+}
+
+func withUnaryHandler(name string, newRequest func() any, next grpc.UnaryHandler) serviceDescOption {
 	return func(d *grpc.ServiceDesc) {
 		path := "/" + d.ServiceName + "/" + name
 		handle := func(server any, ctx context.Context, decode func(any) error,
 			intercept grpc.UnaryServerInterceptor) (any, error) {
-			in := new(In)
+			in := newRequest()
 			if err := decode(in); err != nil {
 				return nil, err
 			}

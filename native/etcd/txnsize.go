@@ -6,6 +6,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // This file counts the operations of a transaction. A decoded operation takes many times the space
@@ -188,16 +190,18 @@ func (*skippedJSON) UnmarshalJSON([]byte) error { return nil }
 // operations, the request stays empty. The refusal is not an error of the decoder, because gRPC
 // would replace its code and its text.
 type limitedTxn struct {
-	*pb.TxnRequest
+	// Message is a *pb.TxnRequest. The interface hides its method ProtoReflect in etcd 3.7, through
+	// which a codec would bypass Unmarshal.
+	pbwire.Message
 	limits  *Limits
 	refusal error
 }
 
-// Unmarshal replaces the method of the request, which codecs call.
+// Unmarshal is the method that codecs call.
 func (t *limitedTxn) Unmarshal(message []byte) error {
 	t.refusal = t.limits.checkEncodedTxn(message)
 	if t.refusal != nil {
 		return nil
 	}
-	return t.TxnRequest.Unmarshal(message)
+	return pbwire.Unmarshal(t.Message, message)
 }

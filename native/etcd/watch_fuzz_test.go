@@ -8,15 +8,16 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // FuzzWatchRequests sends two arbitrary requests on a stream, and writes to the store after each.
 // Every remaining watch must then have received the history of its keys.
 func FuzzWatchRequests(f *testing.F) {
 	create := func(r *pb.WatchCreateRequest) []byte {
-		b, err := (&pb.WatchRequest{
+		b, err := pbwire.Marshal(&pb.WatchRequest{
 			RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
-		}).Marshal()
+		})
 		require.NoError(f, err)
 		return b
 	}
@@ -43,7 +44,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 	from := map[*watcher]int64{}
 	for _, ask := range [][]byte{first, second} {
 		r := new(pb.WatchRequest)
-		if r.Unmarshal(ask) != nil {
+		if pbwire.Unmarshal(r, ask) != nil {
 			return // gRPC would reject such a message
 		}
 		before := maps.Clone(s.watchers)

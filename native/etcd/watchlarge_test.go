@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
@@ -119,7 +120,7 @@ func (f *largeRevisionFixture) requireEvents(history *kv.Store, from int64,
 		require.GreaterOrEqual(f.t, m.Header.Revision, last)
 		require.Equal(f.t, len(want) > 0 && want[0].KV.Mod == last, m.Fragment)
 		require.True(f.t, r.Fragment || !m.Fragment)
-		require.True(f.t, !r.Fragment || m.Size() <= watchFragmentBytes)
+		require.True(f.t, !r.Fragment || pbwire.Size(m) <= watchFragmentBytes)
 	}
 	require.Zero(f.t, len(want), "watch %d missed events", r.WatchId)
 }

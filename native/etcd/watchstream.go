@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 const (
@@ -300,7 +301,7 @@ func eventsInNextFragment(events []*mvccpb.Event) int {
 	remaining := watchFragmentBytes - watchResponseOverhead
 	for i, e := range events {
 		const tagBytes = 6 // upper bound on the protobuf tag and length before each event
-		remaining -= e.Size() + tagBytes
+		remaining -= pbwire.Size(e) + tagBytes
 		if remaining < 0 && i > 0 {
 			return i
 		}

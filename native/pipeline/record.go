@@ -24,6 +24,10 @@ package pipeline
 import (
 	"encoding/binary"
 	"errors"
+
+	"google.golang.org/protobuf/protoadapt"
+
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 const (
@@ -78,11 +82,15 @@ func Cut(message []byte) (r Record, rest []byte, err error) {
 	return Record{binary.LittleEndian.Uint32(message), message[4], rest[:n:n]}, rest[n:], nil
 }
 
-// Message is a request or response of package etcdserverpb.
+// Message is a request or response of package etcdserverpb. With version 3.7 of etcd's modules, get
+// one from [Adapt].
 type Message interface {
 	Size() int
 	MarshalToSizedBuffer(exact []byte) (int, error)
 }
+
+// Adapt returns the Message for a request or response from version 3.6 or 3.7 of etcd's modules.
+func Adapt(m protoadapt.MessageV1) Message { return pbwire.Adapt(m) }
 
 // Append appends a record that holds m.
 func Append(dst []byte, id uint32, kind uint8, m Message) []byte {

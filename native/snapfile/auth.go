@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // These are the keys in the auth bucket, in ascending order.
@@ -43,7 +44,7 @@ func (a *authBuckets) putUsers(put func(key, value []byte) error) error {
 			Roles:    u.Roles,
 			Options:  &authpb.UserAddOptions{NoPassword: u.NoPassword},
 		}
-		value, err := user.Marshal()
+		value, err := pbwire.Marshal(&user)
 		if err == nil {
 			err = put(user.Name, value)
 		}
@@ -64,7 +65,7 @@ func (a *authBuckets) putRoles(put func(key, value []byte) error) error {
 				RangeEnd: p.End,
 			})
 		}
-		value, err := role.Marshal()
+		value, err := pbwire.Marshal(&role)
 		if err == nil {
 			err = put(role.Name, value)
 		}
@@ -90,7 +91,7 @@ func (a *authBuckets) readEnabledOrRevision(key, value []byte) error {
 
 func (a *authBuckets) readUser(name, value []byte) error {
 	var u authpb.User
-	if err := u.Unmarshal(value); err != nil {
+	if err := pbwire.Unmarshal(&u, value); err != nil {
 		return err
 	}
 	slices.Sort(u.Roles)
@@ -108,7 +109,7 @@ func (a *authBuckets) readUser(name, value []byte) error {
 
 func (a *authBuckets) readRole(name, value []byte) error {
 	var r authpb.Role
-	if err := r.Unmarshal(value); err != nil {
+	if err := pbwire.Unmarshal(&r, value); err != nil {
 		return err
 	}
 	role := &kv.Role{Name: string(name)}

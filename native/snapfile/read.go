@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/bolt"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // Options control how Read reads a file. The zero value restores the data as it was saved.
@@ -195,7 +196,7 @@ func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 		return err
 	}
 	var pair mvccpb.KeyValue
-	if err := pair.Unmarshal(value); err != nil {
+	if err := pbwire.Unmarshal(&pair, value); err != nil {
 		return fmt.Errorf("revision %d: %w", at.Revision, err)
 	}
 

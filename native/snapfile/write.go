@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/bolt"
+	"github.com/synodlab/synod/native/internal/pbwire"
 )
 
 // A File is a store's snapshot file, laid out and ready to be written.
@@ -67,8 +68,9 @@ type storeBuckets struct {
 
 func (b *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err error) {
 	var place, value []byte
+	var pair mvccpb.KeyValue // it is on the heap, so all versions share it
 	for at, e := range b.history {
-		pair := mvccpb.KeyValue{Key: e.KV.Key}
+		pair = mvccpb.KeyValue{Key: e.KV.Key}
 		if !e.Delete {
 			pair = mvccpb.KeyValue{
 				Key:            e.KV.Key,
@@ -79,8 +81,9 @@ func (b *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err er
 				Version:        e.KV.Version,
 			}
 		}
-		value = slices.Grow(value[:0], pair.Size())[:pair.Size()]
-		if _, err = pair.MarshalToSizedBuffer(value); err != nil {
+		size := pbwire.Size(&pair)
+		value = slices.Grow(value[:0], size)[:size]
+		if _, err = pbwire.MarshalExact(&pair, value); err != nil {
 			return err
 		}
 		place = appendRevisionKey(place[:0], at, e.Delete)
