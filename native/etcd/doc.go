@@ -49,9 +49,8 @@
 // These renewals never wait:
 //
 //   - A lease's first renewal on a stream, and so every KeepAliveOnce.
-//   - Those of a lease with a TTL under 5 s.
-//   - Those of a lease with less than 2 s left. From a TTL of 10 s on, that margin is 5 s or a
-//     quarter of the TTL, whichever is more.
+//   - Those of a lease with less than 1.25 s or a quarter of its TTL left. The 1.25 s grow with the
+//     election timeout.
 //   - Those of a client that renews leases in quick succession, or 16 or more on one stream.
 //
 // # Watches

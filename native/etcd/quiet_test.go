@@ -173,11 +173,12 @@ func TestPeriodicRenewalsShareFourCommandsASecond(t *testing.T) {
 	}
 }
 
-func TestShortLeasesShareCommandsWhileTwoSecondsRemain(t *testing.T) {
-	for ttl := int64(5); ttl < 10; ttl++ {
+func TestRenewalsShareCommandsWhileTheMarginRemains(t *testing.T) {
+	for ttl := int64(3); ttl <= 12; ttl++ {
 		withRenewers(t, func(t *testing.T, l *countingLessor, open func() *renewer) {
 			const sessions, rounds = 100, 4
-			period := time.Duration(ttl)*time.Second - shortLeaseMargin - 10*time.Millisecond
+			life := time.Duration(ttl) * time.Second
+			period := life - max(life/4, 1250*time.Millisecond) - 10*time.Millisecond
 			var all sync.WaitGroup
 			for i := range int64(sessions) {
 				r, tick := open(), time.Tick(period)
@@ -204,10 +205,10 @@ func TestUrgentRenewalsDoNotWait(t *testing.T) {
 		then  []int64
 	}{
 		"another lease":                     {60, time.Second, []int64{160}},
-		"a short TTL":                       {4, time.Second, []int64{4}},
-		"little of a short TTL left":        {5, 3 * time.Second, []int64{5}},
+		"a short TTL":                       {2, 750 * time.Millisecond, []int64{2}},
+		"little of a short TTL left":        {4, 2750 * time.Millisecond, []int64{4}},
 		"an expired lease":                  {100, time.Second, []int64{100}},
-		"few seconds left":                  {10, 6 * time.Second, []int64{10}},
+		"few seconds left":                  {10, 7500 * time.Millisecond, []int64{10}},
 		"a small part of the TTL left":      {60, 50 * time.Second, []int64{60}},
 		"a loop":                            {60, 0, []int64{60}},
 		"a short TTL behind a periodic one": {60, time.Second, []int64{60, 2}},

@@ -8,13 +8,9 @@ import (
 )
 
 const (
-	// A renewal waits for others only if its lease has a TTL of at least minTTLToWait, and if
-	// shortLeaseMargin remains. From minLongTTL on, longLeaseMargin and a quarter of the TTL must
-	// remain instead. Both margins grow with the election timeout.
-	minTTLToWait     = 5 * time.Second
-	shortLeaseMargin = 2 * time.Second
-	minLongTTL       = 10 * time.Second
-	longLeaseMargin  = 5 * time.Second
+	// A renewal waits for others only while the larger of minMargin and a quarter of its lease's TTL
+	// remains. minMargin covers that wait and an election, and grows with the election timeout.
+	minMargin = 1250 * time.Millisecond
 	// minPeriodicGap is the shortest silence after a response that suggests a client with a timer.
 	minPeriodicGap = 500 * time.Millisecond
 	// manyLeases is the number of leases from which none of a stream's renewals wait. It also
@@ -25,12 +21,11 @@ const (
 // A renewalPace observes one stream, and decides which of its renewals may wait for those of other
 // streams. Waiting must neither endanger a lease nor slow down a client's loop.
 type renewalPace struct {
-	shortMargin time.Duration       // shortLeaseMargin, adapted to the election timeout
-	longMargin  time.Duration       // likewise for longLeaseMargin
-	safeUntil   map[int64]time.Time // for each lease, the time until which a renewal may wait
-	answeredAt  time.Time
-	pipelined   bool // the next request arrived before the last response was sent
-	inTurn      bool // the last request closely followed a response
+	margin     time.Duration       // minMargin, adapted to the election timeout
+	safeUntil  map[int64]time.Time // for each lease, the time until which a renewal may wait
+	answeredAt time.Time
+	pipelined  bool // the next request arrived before the last response was sent
+	inTurn     bool // the last request closely followed a response
 }
 
 // noteRequest is called for the first request after a response. It reports whether the client seems
@@ -62,17 +57,8 @@ func (p *renewalPace) noteResponses(askedAt, now time.Time, leases []kv.Lease, p
 	for _, l := range leases {
 		delete(p.safeUntil, l.ID)
 		ttl := time.Duration(l.TTL) * time.Second
-		if ttl >= minTTLToWait && len(p.safeUntil) < manyLeases {
-			p.safeUntil[l.ID] = askedAt.Add(ttl - p.margin(ttl))
+		if ttl > p.margin && len(p.safeUntil) < manyLeases {
+			p.safeUntil[l.ID] = askedAt.Add(ttl - max(ttl/4, p.margin))
 		}
 	}
-}
-
-// margin returns how much of a lease must remain for its renewal to wait.
-func (p *renewalPace) margin(ttl time.Duration) time.Duration {
-	// Clients renew after a third of the TTL, when a short lease may already lack the long margin.
-	if ttl < minLongTTL {
-		return p.shortMargin
-	}
-	return max(ttl/4, p.longMargin)
 }

@@ -35,9 +35,8 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		stream: stream,
 		queue:  make(chan int64, maxQueuedKeepAlives),
 		pace: renewalPace{
-			shortMargin: s.node.scaleByElectionTimeout(shortLeaseMargin),
-			longMargin:  s.node.scaleByElectionTimeout(longLeaseMargin),
-			safeUntil:   make(map[int64]time.Time),
+			margin:    s.node.scaleByElectionTimeout(minMargin),
+			safeUntil: make(map[int64]time.Time),
 		},
 	}
 	go func() {
