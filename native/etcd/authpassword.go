@@ -11,7 +11,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/crypto/bcrypt"
-	"google.golang.org/grpc/peer"
 
 	"github.com/synodlab/synod/core/kv"
 )
@@ -38,7 +37,7 @@ type passwordChecker struct {
 }
 
 type passwordProofKey struct {
-	connection *peer.Peer
+	connection connectionID
 	user       string
 }
 
@@ -59,8 +58,7 @@ func newPasswordChecker() *passwordChecker {
 
 // check returns nil if password is the password of u, and otherwise a gRPC error.
 func (c *passwordChecker) check(ctx context.Context, u *kv.User, password string) error {
-	key := passwordProofKey{user: u.Name}
-	key.connection, _ = peer.FromContext(ctx)
+	key := passwordProofKey{connectionOf(ctx), u.Name}
 	mac := hmac.New(sha256.New, []byte(c.secret))
 	mac.Write(u.Password)
 	mac.Write([]byte(password))
@@ -103,7 +101,7 @@ func (c *passwordChecker) isProven(key passwordProofKey, digest []byte) bool {
 func (c *passwordChecker) remember(key passwordProofKey, digest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, known := c.proofs[key]; known || key.connection == nil ||
+	if _, known := c.proofs[key]; known || key.connection == (connectionID{}) ||
 		len(c.proofs) >= maxPasswordProofs {
 		return
 	}

@@ -3,10 +3,9 @@ package etcd
 import (
 	"context"
 	"hash/crc32"
+	"maps"
 	"sync"
 	"time"
-
-	"google.golang.org/grpc/peer"
 
 	"github.com/synodlab/synod/native/internal/pbwire"
 )
@@ -20,6 +19,8 @@ const (
 	minRetryGap, maxRetryGap = 20 * time.Millisecond, 300 * time.Millisecond
 	// deadlineStep is the precision of deadlines, which vary with the network's delay.
 	deadlineStep = 50 * time.Millisecond
+	// refusalLifetime is how long a call is remembered at least. No attempt waits that long.
+	refusalLifetime = time.Minute
 	// maxReturningCalls limits the memory of returningCalls to about 16 MiB.
 	maxReturningCalls = 1 << 17
 )
@@ -32,7 +33,7 @@ type returningCalls struct {
 
 // callIdentity is what the attempts of one call have in common.
 type callIdentity struct {
-	connection *peer.Peer
+	connection connectionID
 	method     string
 	request    uint32 // a checksum
 	deadline   int64  // in units of deadlineStep
@@ -44,12 +45,12 @@ type refusalCount struct {
 }
 
 // note counts an attempt of a call, and reports whether it has been refused maxRefusals times.
-// That stays true until the caller calls forget.
+// That stays true until the caller calls forget, or the call stays away for refusalLifetime.
 func (r *returningCalls) note(ctx context.Context, method string, request any) (
 	returning bool, forget func()) {
 	deadline, _ := ctx.Deadline()
 	id := callIdentity{method: method, deadline: deadline.UnixMilli() / deadlineStep.Milliseconds()}
-	id.connection, _ = peer.FromContext(ctx)
+	id.connection = connectionOf(ctx)
 	if m, ok := request.(pbwire.Message); ok {
 		encoded, _ := pbwire.Marshal(m) // the request has just been decoded, so it can be encoded
 		id.request = crc32.ChecksumIEEE(encoded)
@@ -57,6 +58,9 @@ func (r *returningCalls) note(ctx context.Context, method string, request any) (
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.refusals == nil {
+		time.AfterFunc(refusalLifetime, r.forgetEndedCalls)
+	}
 	if r.refusals == nil || len(r.refusals) >= maxReturningCalls {
 		r.refusals = map[callIdentity]refusalCount{} // nearly all of these calls have ended
 	}
@@ -71,6 +75,7 @@ func (r *returningCalls) note(ctx context.Context, method string, request any) (
 	c := r.refusals[id]
 	switch gap := time.Since(c.lastAt); {
 	case c.count == maxRefusals:
+		r.refusals[id] = refusalCount{c.count, time.Now()}
 	case gap > maxRetryGap:
 		r.refusals[id] = refusalCount{1, time.Now()}
 	case gap >= minRetryGap:
@@ -82,4 +87,18 @@ func (r *returningCalls) note(ctx context.Context, method string, request any) (
 		defer r.mu.Unlock()
 		delete(r.refusals, id)
 	}
+}
+
+// forgetEndedCalls runs periodically for as long as r.refusals is not nil.
+func (r *returningCalls) forgetEndedCalls() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.refusals, func(_ callIdentity, c refusalCount) bool {
+		return time.Since(c.lastAt) >= refusalLifetime
+	})
+	if len(r.refusals) == 0 {
+		r.refusals = nil // a map never shrinks
+		return
+	}
+	time.AfterFunc(refusalLifetime, r.forgetEndedCalls)
 }

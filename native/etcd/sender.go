@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"time"
+	"weak"
 
 	"google.golang.org/grpc/peer"
 
@@ -17,6 +18,15 @@ import (
 // defaultWriteTimeout is the deadline of a write whose client has set none. It exceeds etcd's
 // timeout by a margin, so that a node does not refuse a write that etcd would have served.
 const defaultWriteTimeout = 10 * time.Second
+
+// A connectionID identifies a connection in a table that may outlive it. A strong pointer would keep
+// the connection's certificates in memory. The zero value stands for no connection.
+type connectionID = weak.Pointer[peer.Peer]
+
+func connectionOf(ctx context.Context) connectionID {
+	p, _ := peer.FromContext(ctx)
+	return weak.Make(p)
+}
 
 // senderOf describes the client of a call to the node. Every call on a connection has the same
 // *peer.Peer, which therefore identifies the connection.

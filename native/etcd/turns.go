@@ -33,7 +33,7 @@ type turnQueue struct {
 // turnKey identifies a host, a user at a host, or a connection of that user.
 type turnKey struct {
 	host, user string
-	connection *peer.Peer
+	connection connectionID
 }
 
 // turnClient holds the waiting calls of one user on one connection.
@@ -81,10 +81,9 @@ func (q *turnQueue) enter(ctx context.Context, user string) error {
 
 // client finds the client of a call among those that wait, or adds it.
 func (q *turnQueue) client(ctx context.Context, user string) *turnClient {
-	key := turnKey{user: user}
-	key.connection, _ = peer.FromContext(ctx)
-	if key.connection != nil {
-		if address, ok := key.connection.Addr.(*net.TCPAddr); ok {
+	key := turnKey{user: user, connection: connectionOf(ctx)}
+	if p, ok := peer.FromContext(ctx); ok {
+		if address, ok := p.Addr.(*net.TCPAddr); ok {
 			key.host = string(address.IP)
 		}
 	}
