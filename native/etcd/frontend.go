@@ -19,6 +19,7 @@ import (
 // costs a fraction of a grpc.Server but accepts none of its options. Use [NewServer] if you need
 // them.
 type Frontend struct {
+	rpcHandle
 	rpcServer         *rpc.Server
 	codec             protoCodec
 	limits            Limits
@@ -32,6 +33,9 @@ type Frontend struct {
 	stopped           context.Context // done once the frontend stops accepting requests
 	stop              context.CancelFunc
 }
+
+// rpcHandle gives the embedded field an unexported name.
+type rpcHandle = rpc.Handle
 
 // registeredMethod is a registered method, which is either unary or streaming.
 type registeredMethod struct {
@@ -70,6 +74,7 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 		Started:         f.fastPath.flushStartedCalls,
 		Refused:         set.serviceBase.reportRefusedCall,
 	})
+	f.rpcHandle = f.rpcServer.Handle()
 
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
 		ownTransport)

@@ -26,6 +26,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -78,8 +79,11 @@ type server struct {
 const (
 	// leaderTransferTimeout is the timeout for transferring leadership during shutdown.
 	leaderTransferTimeout = time.Second
-	// clientDrainDelay is how long clients get to learn that this server accepts no more requests.
-	clientDrainDelay = 100 * time.Millisecond
+	// clientDrainTimeout is how long clients get to learn that this server accepts no more requests.
+	clientDrainTimeout = time.Second
+	// lastCallsDelay is the part of that time in which their last calls get from the socket to the
+	// node.
+	lastCallsDelay = 80 * time.Millisecond
 	// shutdownTimeout is the timeout for finishing the requests in flight, and also the timeout for
 	// delivering their responses.
 	shutdownTimeout = 2 * time.Second
@@ -379,19 +383,7 @@ func (s *server) close(limit time.Duration) error {
 		}
 	}
 
-	gone := make(chan struct{})
-	go func() {
-		defer close(gone)
-		s.grpc.GracefulStop()
-	}()
-
-	// Requests keep arriving until every client has learned that the server is stopping. Wait only
-	// briefly, because a stream may stay open indefinitely.
-	select {
-	case <-gone:
-	case <-time.After(clientDrainDelay):
-	}
-
+	gone := drainClients(s.grpc, limit)
 	callWithTimeout(min(base.ScaleTimeout(shutdownTimeout, election), limit), s.node.Settle)
 	err := s.node.Close()
 	late := time.AfterFunc(min(shutdownTimeout, limit), s.grpc.Stop)
@@ -406,6 +398,24 @@ func (s *server) close(limit time.Duration) error {
 	s.traceStream.Close()
 	return errors.Join(err, s.peerServer.Close(), s.webUIServer.Close(), s.clientHTTPServer.Close(),
 		s.metricsServer.Close())
+}
+
+// drainClients tells the gRPC clients to start no more calls, and waits until their last requests
+// have reached the node. The result is closed once all their connections have ended.
+func drainClients(f *etcd.Frontend, limit time.Duration) <-chan struct{} {
+	gone := make(chan struct{})
+	go func() {
+		defer close(gone)
+		f.GracefulStop()
+	}()
+	callWithTimeout(min(clientDrainTimeout, limit)-lastCallsDelay, rpc.ServerOf(f).AwaitLastCalls)
+
+	// Do not wait for the calls to end, because a stream or a lock may stay open indefinitely.
+	select {
+	case <-gone:
+	case <-time.After(lastCallsDelay):
+	}
+	return gone
 }
 
 // callWithTimeout calls wait with a context that expires after limit.
