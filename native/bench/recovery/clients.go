@@ -303,10 +303,11 @@ func (w *workload) finish(ctx context.Context, c *clientv3.Client) (*history, er
 	end := time.Now()
 
 	h := &history{
-		requests:    w.requests,
-		finalValues: map[string]string{},
-		finalStart:  start,
-		finalEnd:    end,
+		requests:      w.requests,
+		plainRequests: w.plainRequests,
+		finalValues:   map[string]string{},
+		finalStart:    start,
+		finalEnd:      end,
 	}
 	for _, kv := range response.Kvs {
 		h.finalValues[string(kv.Key)] = string(kv.Value)

@@ -45,9 +45,10 @@ type event struct {
 
 // A history is everything that the clients saw in one round.
 type history struct {
-	requests []request
-	watches  [][]event
-	watchErr error // the first error that ended a watch
+	requests      []request // of etcd's Go client
+	plainRequests []request
+	watches       [][]event
+	watchErr      error // the first error that ended a watch
 	// These describe the read of all keys after the last request.
 	finalValues          map[string]string
 	finalStart, finalEnd time.Time
@@ -92,15 +93,15 @@ func (h *history) countRequests(t *tally, victim int, fault time.Time) {
 }
 
 // listErrors returns a line for each kind of failed request, with its count.
-func (h *history) listErrors() (list string) {
+func listErrors(client string, requests []request) (list string) {
 	counts := map[string]int{}
-	for _, r := range h.requests {
+	for _, r := range requests {
 		if r.err != nil {
 			counts[fmt.Sprintf("write=%t node=%d: %v", r.write, r.node+1, r.err)]++
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		list += fmt.Sprintf("%6d %s\n", counts[kind], kind)
+		list += fmt.Sprintf("%6d %s client, %s\n", counts[kind], client, kind)
 	}
 	return list
 }
@@ -178,7 +179,7 @@ func (h *history) checkLinearizable() error {
 		byKey[r.key] = append(byKey[r.key], op)
 	}
 
-	for _, r := range h.requests {
+	for _, r := range slices.Concat(h.requests, h.plainRequests) {
 		if r.write || r.err == nil {
 			add(r)
 		}

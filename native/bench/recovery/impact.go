@@ -62,6 +62,16 @@ var (
 		goal:     "no failed request at another node",
 		goalMet:  func(synod, _ *tally) bool { return synod.failedElsewhere == 0 },
 	}
+	restartImpact = impact{
+		rounds:       1,
+		interval:     modestInterval,
+		goalCompares: true,
+		goal:         "plain gRPC with all nodes fails at most 1% more of its requests than with etcd",
+		goalMet: func(synod, etcd *tally) bool {
+			ours, theirs := &synod.allEndpoints, &etcd.allEndpoints
+			return ours.failed.Load() <= theirs.failed.Load()+ours.requests.Load()/100
+		},
+	}
 	hiddenSlownessImpact = impact{
 		rounds:   1,
 		interval: modestInterval,
@@ -87,6 +97,7 @@ type tally struct {
 	longestEventDelay                                    time.Duration
 	locks, lostLocks                                     int
 	normal, adapted                                      latencies // before and late in the fault
+	allEndpoints, oneEndpoint                            plainTally
 
 	// These count from the end of each round's fault.
 	firstWrites []time.Duration // until every victim has acknowledged a write
@@ -127,12 +138,14 @@ func (im *impact) metrics(t *tally) []metric {
 	if !im.alone { // The load of such a round ends earlier.
 		all = append(all, count("  that started over 5 s after the fault", t.failedLate))
 	}
-	return append(all,
+	all = append(all,
 		count(fmt.Sprintf("silent watches after 5 s, of %d", t.watches), t.silentWatches),
 		ms("longest delay of an event", t.longestEventDelay),
 		count("missed or repeated events", t.missedEvents+t.repeatedEvents),
 		count(fmt.Sprintf("lost locks, of %d", t.locks), t.lostLocks),
 		medianWait("seconds until all nodes are ready voters", t.recoveries))
+	return slices.Concat(all, t.allEndpoints.metrics("plain gRPC with all nodes"),
+		t.oneEndpoint.metrics("plain gRPC with the faulty node"))
 }
 
 // result reports the impact of one fault on the programs that have completed all rounds.

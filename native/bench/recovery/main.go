@@ -58,6 +58,8 @@
 //	freeze        SIGSTOP for the leader. Synod should be no worse than etcd.
 //	empty         A follower restarts with an empty disk. It should vote again without a command,
 //	              and no request at another node should fail.
+//	restart-*     The nodes restart in turn, or one returns far behind, cut off, or before the
+//	              others. Plain gRPC should fail about as rarely as with etcd.
 //	slow-links    The leader's packets take 400 ms each way. The median write at the other nodes
 //	              should at most double.
 //	slow-disk     The leader's syncs take 800 ms, it loses 20% of its packets each way, or it is
@@ -70,6 +72,10 @@
 // nodes are back. In kill, it ends before the node restarts. At the start, every node serves two
 // watches without WithRequireLeader, and renews one lock with a TTL of 10 s.
 //
+// These rows also have two plain gRPC clients, which never retry: one uses all nodes in turn, and
+// the other has only the faulty node. Each starts a put or a get every 50 ms, and a watch that
+// requires a leader every 500 ms. The rows sessions-* count the lost sessions of 2 to 10 s.
+//
 // A failed request that the client retried belongs to the node where it waited longest. A watch is
 // silent if, more than 5 s after the fault began, it lacks a write that was acknowledged over 1 s
 // earlier. A lock is lost if its session has ended or its key is gone. Porcupine checks every
@@ -79,7 +85,7 @@
 // The rows slow-* compare the requests of the last 5 s before the fault with those that start 15
 // to 25 s after it began. A failed request counts as 5 s.
 //
-// These rows and kill run alone. The four others above then run side by side, and then the rest.
+// These rows and kill run alone. The others above then run side by side, and then the rest.
 // With -other, some nodes run another release of Synod, which leads in every second round.
 //
 // # Slow links

@@ -27,6 +27,8 @@ type round struct {
 	waiters []waiters // of each node
 	details string    // for the progress report
 
+	checkSessions func() error // nil unless the fault comes from withSessions
+
 	tokens      sync.Map     // the last login at each node
 	probes      atomic.Int32 // numbers the keys that probe writes
 	ackedProbes sync.Map     // holds those that were acknowledged
@@ -52,7 +54,15 @@ func (r *round) run(ctx context.Context, number int) error {
 		return err
 	}
 	stop := w.start(ctx, r.row.load.interval)
-	stopLoad := sync.OnceValue(func() time.Time { defer stop(); return time.Now() })
+	stopPlain := func() []request { return nil }
+	stopLoad := sync.OnceValue(func() time.Time {
+		stopped := time.Now()
+		var both sync.WaitGroup
+		both.Go(stop)
+		w.plainRequests = stopPlain()
+		both.Wait()
+		return stopped
+	})
 	defer stopLoad()
 	sleep(ctx, warmUpTime)
 	if err := r.awaitNoTrouble(ctx, "healthy under load"); err != nil {
@@ -60,6 +70,13 @@ func (r *round) run(ctx context.Context, number int) error {
 	}
 	if err := r.chooseVictims(ctx); err != nil {
 		return err
+	}
+	if r.row.impact != nil {
+		stop, err := r.startPlainClients(clients)
+		if err != nil {
+			return err
+		}
+		stopPlain = stop
 	}
 	if r.row.load.latency {
 		sleep(ctx, baselineTime)
@@ -92,6 +109,9 @@ func (r *round) run(ctx context.Context, number int) error {
 		}
 	}
 	reportErr = errors.Join(reportErr, r.awaitNoTrouble(ctx, "healthy again"))
+	if r.checkSessions != nil {
+		reportErr = errors.Join(reportErr, r.checkSessions())
+	}
 	if !r.row.load.alone {
 		sleep(ctx, coolDownTime)
 	}
@@ -139,7 +159,7 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 		t.normal.add(h, r.victims[0], began.Add(-baselineTime), began)
 		t.adapted.add(h, r.victims[0], began.Add(adaptationTime), began.Add(r.row.length))
 		r.details += fmt.Sprintf("  writes paused for %v\n%s", pause.Round(time.Millisecond),
-			h.listErrors())
+			listErrors("Go", h.requests)+listErrors("plain", h.plainRequests))
 	}
 
 	missed := t.missedEvents

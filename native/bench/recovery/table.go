@@ -89,6 +89,51 @@ var faults = []fault{
 		setup:  withAutoReplace,
 		impact: &emptyImpact,
 	},
+	{
+		name:   "sessions-kill",
+		begin:  withSessions((*round).kill),
+		hits:   theLeader,
+		length: 4 * sec,
+	},
+	{
+		name:   "sessions-freeze",
+		begin:  withSessions((*round).freeze),
+		hits:   theLeader,
+		length: 4 * sec,
+	},
+
+	// Restarts.
+	{
+		name:   "restart-rolling",
+		begin:  (*round).restartInTurn,
+		hits:   allThree,
+		limit:  slowLimit,
+		impact: &restartImpact,
+	},
+	{
+		name:   "restart-behind",
+		begin:  (*round).restartBehind,
+		hits:   oneFollower,
+		length: 20 * sec,
+		limit:  slowLimit,
+		impact: &restartImpact,
+	},
+	{
+		name:   "restart-cut-off",
+		begin:  (*round).restartCutOff,
+		hits:   oneFollower,
+		length: 15 * sec,
+		limit:  slowLimit,
+		impact: &restartImpact,
+	},
+	{
+		name:   "restart-all",
+		begin:  (*round).killAndStartFirst,
+		hits:   allThree,
+		length: 6 * sec,
+		limit:  slowLimit,
+		impact: &restartImpact,
+	},
 
 	// Full cuts. TCP retransmits after about 6, 13, 26, 53 and 107 s, so most of these cuts end
 	// long before its next attempt.
