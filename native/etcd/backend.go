@@ -14,7 +14,8 @@ type nodeWithCapabilities struct {
 	Node
 	synodNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
-	period atomic.Pointer[period] // the current one; see availability.go
+	period    atomic.Pointer[period] // the current one; see availability.go
+	newWrites writeObservers
 
 	authProvider    Authority
 	watchSource     Follower

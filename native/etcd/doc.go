@@ -63,8 +63,8 @@
 // repeats events. The queued bytes are limited, both per client and in total.
 //
 // A node that has just started serves no watches until it has caught up. A watch without a start
-// revision first has the leader confirm that the node's state is current. A running watch ends when
-// its caller loses permission to read its keys (see watchaccess.go).
+// revision first has the leader confirm that the node's state is current (see watchstart.go). A
+// running watch ends when its caller loses permission to read its keys (see watchaccess.go).
 //
 // The messages match etcd's, including their order and texts. A test compares them with
 // testdata/watch.txt, which was recorded from a real etcd.
@@ -100,6 +100,17 @@
 //     be (see resume.go). Its watches are silent until the node recovers. A node that cannot write
 //     its log and is behind may never recover, so it ends such streams too.
 //   - Other clients may not retry, so their calls wait.
+//
+// Until the node has caught up for the first time, a [Frontend] sends other gRPC clients to its
+// peers too (see startup.go). Their connections then start again about three times a second, and
+// every new HTTP/2 connection waits 300 ms. These calls stay, as they would after the catch-up:
+//
+//   - Those of a library that is not known to repeat a refused call, and requests over 128 KiB.
+//   - Those of a client whose timeouts are all under half a second.
+//   - For 10 s, those of a client whose refused call has come back. A client that sends the same
+//     request several times a second, without a timeout, looks like that.
+//   - Those that do not require a leader, if the node hears no peer that serves, or hears one that
+//     is starting too.
 //
 // A [Frontend] also asks Go clients with leases, or with a password and a watch that keeps coming
 // back, to reconnect. It then delays new gRPC connections by up to a second, during which these

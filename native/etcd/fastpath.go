@@ -86,7 +86,8 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	w.startedAt = time.Now()
 
 	local, ok := w.decode(message, &r)
-	if !ok || lacksRequiredLeader(h.node, c.Header) ||
+	mayBeHeld := !local && !h.hasCaughtUpOnce() && !isGoClient(c.Header) // see startupGate
+	if !ok || mayBeHeld || lacksRequiredLeader(h.node, c.Header) ||
 		(h.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
 		h.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
@@ -178,6 +179,7 @@ func (c *kvFastPathCall) finish(answer []byte, err error) {
 	if err != nil {
 		err = callErrorToGRPC(err, c.call.Err(), c.op == kv.OpRange)
 	} else if err = decodeResponse(answer, c.op, &response); err == nil {
+		c.node.newWrites.note(c.startedAt, &response)
 		message = c.toProto(&response)
 	}
 	c.reply(message, err)

@@ -111,15 +111,20 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 		n.health().SetClockTolerance(max(e.logins.tokenTTL/10, time.Second))
 	}
 	set.serviceBase = e
+
+	redirectUnary, redirectStream := e.redirectUnary, e.redirectStream
 	if monitored, ok := node.(monitoredNode); ok && redirect {
 		go e.node.monitorAvailability(ctx, monitored)
+		gate := newStartupGate(e, monitored)
+		redirectUnary = gate.interceptUnary
+		redirectStream = gate.interceptStream
 	}
 
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
-		e.redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
+		redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
 	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream,
-		e.redirectStream, leaderStreamInterceptor(e.node), e.checkStreamAccess)
+		redirectStream, leaderStreamInterceptor(e.node), e.checkStreamAccess)
 
 	return set
 }
@@ -226,14 +231,19 @@ func (b serviceBase) execute(ctx context.Context, r *kv.Request, local bool) (
 		}
 		ctx = base.WithSender(ctx, sender)
 	}
+
+	began := time.Now()
 	answer, err := b.submitCommand(ctx, command, r.ReadOnly(), local)
 	if err != nil {
 		return nil, callErrorToGRPC(err, ctx.Err(), r.ReadOnly())
 	}
-	if result.fromStore {
-		return result, nil
+	if !result.fromStore {
+		if err := decodeResponse(answer, r.Op, &result.Response); err != nil {
+			return result, err
+		}
 	}
-	return result, decodeResponse(answer, r.Op, &result.Response)
+	b.node.newWrites.note(began, &result.Response)
+	return result, nil
 }
 
 // decodeResponse decodes the response to an operation, and converts a refusal to a gRPC error.

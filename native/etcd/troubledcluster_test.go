@@ -61,12 +61,15 @@ type troubledNode struct {
 	*memoryNode
 	why         atomic.Value // a trouble
 	readDelay   atomic.Int64 // a time.Duration
+	storeAge    atomic.Int64 // likewise
 	writeErr    error        // the result of a write that has waited in vain
 	reads       atomic.Int64
 	statusCalls atomic.Int64
 	updated     atomic.Pointer[chan struct{}] // closed when why changes
 	unavailable func() bool
 	hasRenewed  atomic.Bool
+	starting    atomic.Bool // it has not been without trouble since it started
+	hearsPeers  atomic.Bool // and they serve
 	done        chan struct{}
 	listener    *bufconn.Listener
 }
@@ -74,11 +77,16 @@ type troubledNode struct {
 func (n *troubledNode) trouble() trouble      { return n.why.Load().(trouble) }
 func (n *troubledNode) logger() *slog.Logger  { return slog.New(slog.DiscardHandler) }
 func (n *troubledNode) Done() <-chan struct{} { return n.done }
+func (n *troubledNode) CaughtUp() bool        { return !n.starting.Load() }
+func (n *troubledNode) peersServe() bool      { return n.hearsPeers.Load() }
 func (n *troubledNode) MinLeaseTTL() int64    { return 1 }
 
 func (n *troubledNode) LeaseTimeLeft(kv.Lease) time.Duration { return 0 }
 
 func (n *troubledNode) setTrouble(why trouble) {
+	if why == noTrouble {
+		n.starting.Store(false)
+	}
 	n.why.Store(why)
 	if last := n.updated.Swap(new(make(chan struct{}))); last != nil {
 		close(*last)

@@ -25,15 +25,9 @@ const readBarrierReuseTime = 500 * time.Millisecond
 var errCallerNoLongerValid = status.Error(codes.Unavailable,
 	"synod: authentication was enabled or the user's credentials changed: log in and watch again")
 
-// authorizeWatch returns nil if the watch r may start. It checks that the caller may read the keys
-// and, for a watch that starts at the current revision, first brings the node up to date.
+// authorizeWatch returns nil if the caller may read the keys of the watch r.
 func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 	r *pb.WatchCreateRequest) error {
-	if r.StartRevision == 0 {
-		if err := s.readBarrierBeforeWatch(ctx, e); err != nil {
-			return err
-		}
-	}
 	w := watchFromProto(r)
 	read := watchAsReadRequest(w.Key, w.End)
 	if err := e.checkPermission(ctx, read); err != nil {
@@ -54,12 +48,17 @@ func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 	return nil
 }
 
+// sharesReadBarrier reports whether the stream's last read barrier also counts for a new watch.
+func (s *watchStream) sharesReadBarrier(e serviceBase) bool {
+	// A stream waits for an election once, not once for each of its watches.
+	return time.Since(s.lastReadBarrierAt) < readBarrierReuseTime ||
+		(s.noLeader && e.node.briefStatus().LeaderID == 0)
+}
+
 // readBarrierBeforeWatch brings the node up to date before a watch begins at its current revision.
 // A node that returns from a pause or a partition would otherwise report old writes as new.
 func (s *watchStream) readBarrierBeforeWatch(ctx context.Context, e serviceBase) error {
-	// A stream waits for an election once, not once for each of its watches.
-	if time.Since(s.lastReadBarrierAt) < readBarrierReuseTime ||
-		(s.noLeader && e.node.briefStatus().LeaderID == 0) {
+	if s.sharesReadBarrier(e) {
 		return nil
 	}
 	err := e.readBarrier(ctx)

@@ -105,8 +105,14 @@ func (s *watchStream) wakeUp() {
 // receiveLoop handles the client's requests until the client stops sending or an error occurs.
 func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServer) error {
 	done := stream.Context().Done()
+	receiver := &watchReceiver{
+		serviceBase: server.serviceBase,
+		stream:      stream,
+		goClient:    isGoClient(metadataLookupFunc(stream.Context())),
+	}
 	for {
-		r, err := stream.Recv()
+		arrival := receiver.next()
+		r, err := arrival.request, arrival.err
 		if err != nil {
 			return err
 		}
@@ -122,12 +128,20 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 			}
 		}
 
+		create := r.GetCreateRequest()
+		startsNow := create != nil && create.StartRevision == 0
+		if startsNow {
+			err = receiver.catchUp(stream.Context(), s, arrival)
+		}
 		// A negative start revision is refused regardless of the caller, as in etcd.
-		if create := r.GetCreateRequest(); create != nil && create.StartRevision >= 0 {
+		if err == nil && create != nil && create.StartRevision >= 0 {
 			err = s.authorizeWatch(stream.Context(), server.serviceBase, create)
 		}
 		switch now := server.node.watchSource.Stats(); {
 		case err == nil:
+			if startsNow {
+				now.Revision = receiver.startAfter(arrival, now)
+			}
 			s.handleRequest(r, now)
 		// The stream is ending. The client must try the watch again, so do not refuse it.
 		case stream.Context().Err() != nil:
@@ -167,8 +181,8 @@ func (s *watchStream) hasQueuedAtLeast(bytes int) bool {
 	return s.queuedBytes >= bytes
 }
 
-// handleRequest executes a client's request. now is the store's current state. As in etcd, unknown
-// requests are ignored.
+// handleRequest executes a client's request. now is the state of the store in which it takes
+// effect. As in etcd, unknown requests are ignored.
 func (s *watchStream) handleRequest(r *pb.WatchRequest, now kv.Stats) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
@@ -177,7 +191,9 @@ func (s *watchStream) handleRequest(r *pb.WatchRequest, now kv.Stats) {
 	}
 	switch {
 	case r.GetCreateRequest() != nil:
-		s.storeStatsAtCreate = now
+		// An earlier watch may wait for a later state.
+		s.storeStatsAtCreate.Revision = max(s.storeStatsAtCreate.Revision, now.Revision)
+		s.storeStatsAtCreate.CompactRevision = now.CompactRevision
 		s.createWatch(r.GetCreateRequest(), now.Revision)
 	case r.GetCancelRequest() != nil:
 		s.cancelWatch(r.GetCancelRequest().WatchId, "", now.Revision)

@@ -93,6 +93,7 @@ type Reporter struct {
 	leadership leadershipNotifier
 	nextUpdate chan struct{} // see NextUpdate; nil until somebody asks
 	sources    []*Source
+	currentAt  time.Time
 
 	urgentFacts      urgentFacts
 	connections      []wire.PeerStatus // as of the last Report
@@ -103,6 +104,7 @@ type Reporter struct {
 	noVoteReason   string     // the last sentence of votingCondition that was logged
 	replicationLag lagTracker // of the log behind the peers' logs
 	applyLag       lagTracker // of the state machine behind the log
+	currency       currencyTracker
 	leaderSeenAt   paxos.Time // when a leader was last known
 	raftTerm       emulatedRaftTerm
 	leaderLogger   leaderChangeLogger // logs leader changes
@@ -199,6 +201,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 
 		r.replicationLag.update(r.loopTurn.Now, p.Prefix(), r.peers.LongestPrefix(), in.CaughtUp)
 		r.applyLag.update(r.loopTurn.Now, machine.Applied, p.Prefix(), true)
+		r.updateCurrency(s)
 	}
 
 	s.Stuck = !r.applyLag.caughtUp
