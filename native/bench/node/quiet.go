@@ -65,12 +65,11 @@ var (
 			measure:  sessionsWithTTL(5),
 			limits:   metricSample{metricWritten: 15},
 		},
-		// These renewals are too urgent to share writes.
 		{
-			workload: quietWorkload("sessions-4s", 300, 0),
+			workload: quietWorkload("sessions-4s", 300, 1),
 			metrics:  quietMetrics,
-			once:     true,
 			measure:  sessionsWithTTL(4),
+			limits:   metricSample{metricWritten: 15},
 		},
 		{
 			workload: quietWorkload("connections", 5000, 0.7),
