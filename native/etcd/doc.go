@@ -106,6 +106,7 @@
 // every new HTTP/2 connection waits 300 ms. These calls stay, as they would after the catch-up:
 //
 //   - Those of a library that is not known to repeat a refused call, and requests over 128 KiB.
+//   - With gRPC's C core, those that precede a call that this node has served.
 //   - Those of a client whose timeouts are all under half a second.
 //   - For 10 s, those of a client whose refused call has come back. A client that sends the same
 //     request several times a second, without a timeout, looks like that.

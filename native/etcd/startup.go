@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -14,6 +15,9 @@ import (
 
 	"github.com/synodlab/synod/native/internal/rpc"
 )
+
+// gateTick is short, so that held calls leave together with the first new one.
+const gateTick = 20 * time.Millisecond
 
 // errTurnedAway appears only in the metrics, because the client repeats its call.
 var errTurnedAway = status.Error(codes.Unavailable, "synod: the call was sent to another node")
@@ -40,9 +44,9 @@ type startupGate struct {
 func newStartupGate(b serviceBase, node monitoredNode) startupGate {
 	return startupGate{
 		serviceBase: b,
-		unavailable: &sharedCheck{interval: monitorTick, holds: b.node.unavailable},
+		unavailable: &sharedCheck{interval: gateTick, holds: b.node.unavailable},
 		peersAreBetter: &sharedCheck{
-			interval: monitorTick,
+			interval: gateTick,
 			holds:    func() bool { return b.node.unavailable() && node.peersServe() },
 		},
 	}

@@ -1,12 +1,14 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"hash/crc32"
 	"math"
 	"net"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -49,10 +51,10 @@ func CanTurnAway(ctx context.Context) bool {
 // TurnAway tries to send a call to another of its client's servers. CanTurnAway must hold, and no
 // handler may have seen the call. If the result is true, the call has ended, and must not be served.
 //
-// It drains the connection, resets the call with REFUSED_STREAM, and briefly delays new handshakes.
-// gRPC then repeats the call on another connection, even if it is a write, but only once. A call
-// that comes back here is therefore not refused again. It also shows that its client has no other
-// server, so that connection is left alone for stepAsideInterval.
+// It drains the connection, tells the client that the call was not processed, and briefly delays
+// new handshakes. gRPC then repeats the call on another connection, even if it is a write, but only
+// once. A call that comes back here is therefore not refused again. It also shows that its client
+// has no other server, so that connection is left alone for stepAsideInterval.
 func TurnAway(ctx context.Context) bool {
 	s := grpc.ServerTransportStreamFromContext(ctx).(transportStream).serverStream
 	c := s.call.conn
@@ -61,9 +63,12 @@ func TurnAway(ctx context.Context) bool {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if s.call.removedFromConn.Load() {
+		return true
+	}
 	// Later on, the client has connected again, and could repeat the call on that connection.
 	isAway := time.Since(d.drainedAt) < turnAwayTime+c.roundTrip
-	if !isAway || s.call.removedFromConn.Load() || s.isRepeated() || !c.server.refused.add(s) {
+	if !isAway || s.needsGoAway() || s.isRepeated() || !c.server.refused.add(s) {
 		return false
 	}
 	c.resetStream(s.call.streamID, http2.ErrCodeRefusedStream)
@@ -90,7 +95,6 @@ func (c *conn) joinDeparture(s *serverStream) *departure {
 		time.AfterFunc(gatherTime, func() {
 			defer close(d.decided)
 			if c.decideDeparture(d) {
-				c.server.refused.noteDeparture()
 				c.drain()
 			}
 		})
@@ -113,6 +117,11 @@ func (c *conn) decideDeparture(d *departure) (leaves bool) {
 		return false
 	}
 
+	byGoAway := calls[0].needsGoAway()
+	if byGoAway {
+		calls = c.newestOf(calls)
+	}
+
 	// If no call can come back in time, a client with one server would be sent away without end.
 	backAt := now.Add(turnAwayTime + repeatWindow + reconnectRoundTrips*c.roundTrip)
 	canComeBack := func(s *serverStream) bool { return s.timeout() > backAt.Sub(s.arrivedAt) }
@@ -122,7 +131,47 @@ func (c *conn) decideDeparture(d *departure) (leaves bool) {
 	}
 
 	d.drainedAt = now
+	c.server.refused.noteDeparture()
+	if byGoAway {
+		c.disown(calls)
+	}
 	return true
+}
+
+// needsGoAway recognizes gRPC's C core, which fails a call after REFUSED_STREAM. It repeats only
+// those whose stream ID is above the one in a GOAWAY frame.
+func (s *serverStream) needsGoAway() bool {
+	return strings.Contains(s.call.Header("user-agent"), "grpc-c/")
+}
+
+// newestOf returns those of the calls that no other call has followed, newest first. Any other call
+// may have been executed, so a GOAWAY must cover it. The caller holds mu.
+func (c *conn) newestOf(calls []*serverStream) []*serverStream {
+	slices.SortFunc(calls, func(a, b *serverStream) int {
+		return cmp.Compare(b.call.streamID, a.call.streamID)
+	})
+	for i, s := range calls {
+		if s.call.streamID+2*uint32(i) != c.highestAcceptedStream { // clients use the odd IDs
+			return calls[:i]
+		}
+	}
+	return calls
+}
+
+// disown ends the result of newestOf with a final GOAWAY. The caller holds mu.
+func (c *conn) disown(newest []*serverStream) {
+	c.highestResetStream = c.highestOpenedStream // so that their late frames are ignored
+	for _, s := range newest {
+		if !c.server.refused.add(s) {
+			break
+		}
+		c.highestAcceptedStream = max(s.call.streamID, 2) - 2
+		if !s.call.removedFromConn.Load() {
+			c.removeCall(s.call)
+		}
+	}
+	c.state = stateGoAwaySent
+	c.sendFinalGoAway()
 }
 
 // timeout returns how much time the call had left when it arrived.

@@ -1,9 +1,15 @@
 package rpc
 
 import (
+	"net"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/net/http2"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestOnlyLibrariesThatRepeatCallsAreTurnedAway(t *testing.T) {
@@ -20,4 +26,28 @@ func TestOnlyLibrariesThatRepeatCallsAreTurnedAway(t *testing.T) {
 	} {
 		require.Equal(t, repeats, repeatingLibraries.MatchString(agent), agent)
 	}
+}
+
+func TestGoAwayForTheCCoreCoversEveryCallThatMayHaveRun(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := newEchoServer()
+		defer e.Stop()
+		client, server := net.Pipe()
+		go e.ServeConn(server, []byte(http2.ClientPreface))
+		f := http2.NewFramer(client, client)
+		require.NoError(t, f.WriteSettings())
+
+		headers := append(callHeaders("Wait", "5S"), [2]string{"user-agent", "grpc-c/29.0.0"})
+		var calls sync.WaitGroup
+		const served = 3
+		for id := uint32(1); id <= 7; id += 2 {
+			require.NoError(t, writeHeaders(f, id, headers))
+			require.NoError(t, f.WriteData(id, true, []byte(abcMessage)))
+			if ctx := <-e.waiting; id != served {
+				calls.Go(func() { assert.Equal(t, id > served, TurnAway(ctx), id) })
+			}
+		}
+		calls.Wait()
+		require.EqualValues(t, served, nextFrame[*http2.GoAwayFrame](t, f).LastStreamID)
+	})
 }
