@@ -127,8 +127,10 @@
 //
 // A transition is the delivery of a message or the completion of a node's pending writes. If the
 // bounds allow it, a transition may also be a proposer starting a round, a timer firing, a node
-// suspecting another, a crash (in which any prefix of the pending writes may survive), or a
-// restart. A crash with an immediate restart is a single transition. Nothing else happens.
+// suspecting another, a server starting an election, a crash (in which any prefix of the pending
+// writes may survive), or a restart. A crash with an immediate restart is a single transition.
+// Nothing else happens, and no time passes. A process that compares its clock with a deadline, as
+// the production replica does, therefore finds nothing due when its timer fires.
 //
 // A complete search has covered every behavior that the bounds allow only if it uses [Actors] with
 // Scene.FreeBallots and Scene.Whole. Otherwise it restricts which proposer uses which number, and
@@ -232,7 +234,8 @@
 //   - The production replica, with a gap before a chosen slot and a new leader: 3,540 states. In
 //     every final state the chosen value is still in its slot.
 //   - The replica while a member leaves and a command arrives: 3,072,592 states, safe.
-//   - The replica with two commands in flight: 318,818 states to depth 11 with two timers that may
-//     fire at any time, and 626,141 states to depth 10 after another leader has started. Both are
-//     safe.
+//   - The replica with two commands in flight: 318,818 states to depth 11, and 626,141 states to
+//     depth 10 after another leader has started. Both are safe.
+//   - The replica with one command, one election, and one crash without a restart: 3,300,150
+//     states, safe.
 package explore

@@ -113,7 +113,7 @@ func (r *randomRun) oneOf(values ...float64) float64 { return values[r.IntN(len(
 
 // finish runs to the end, and returns the first property that is violated, or "".
 func (r *randomRun) finish() string {
-	steps := 30 + 10*len(r.place.Nodes)
+	steps := 30 + 10*len(r.place.Nodes) + 30*max(r.left.Elections, 0)
 	if r.left.Depth != scenario.Unbounded {
 		steps = r.left.Depth - 1
 	}
@@ -155,11 +155,14 @@ func (r *randomRun) step() bool {
 		}
 	}
 
-	// These two events are not among the simulator's choices.
+	// These events are not among the simulator's choices.
 	if r.Float64()*(total+r.proposalWeight) < r.proposalWeight && r.propose() {
 		return true
 	}
 	if r.Float64()*(total+r.faultWeight) < r.faultWeight && r.suspect() {
+		return true
+	}
+	if r.left.Elections > 0 && r.Float64()*(total+r.proposalWeight) < r.proposalWeight && r.lead() {
 		return true
 	}
 
@@ -346,4 +349,17 @@ func (r *randomRun) suspect() bool {
 	spend(&r.left.Suspicions)
 	r.describe("%s suspects %s", r.place.Nodes[node], r.place.Nodes[peer])
 	return true
+}
+
+// lead starts an election, and reports whether that was possible. It asks any node, and leaves it to
+// the protocol to refuse.
+func (r *randomRun) lead() bool {
+	for _, node := range r.Perm(len(r.place.Nodes)) {
+		if r.world.Do(sim.Node(node), sim.Input{Kind: sim.Lead, N: sim.NoNumber}) == "" {
+			spend(&r.left.Elections)
+			r.describe("%s leads", r.place.Nodes[node])
+			return true
+		}
+	}
+	return false
 }
