@@ -106,7 +106,7 @@ func (s *Search) inconclusive() bool {
 	// ignores late promises. That simplification is valid only if the protocol follows the rules of
 	// Paxos.
 	b := &s.modelConfig.Bounds
-	return !s.Actors && (s.hasSpuriousViolation || (b.Attempts > 0 && s.exploredAll() &&
+	return !s.Actors && (s.spuriousFindings > 0 || (b.Attempts > 0 && s.exploredAll() &&
 		(!s.run.protocolOptions.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0)))
 }
 
@@ -123,7 +123,8 @@ func (r *Run) violatesCheck(name string) bool {
 // retryWithFullNodeState restarts the search, this time tracking the full state of every node.
 func (s *Search) retryWithFullNodeState() {
 	s.retriedWithFullState = true
-	s.hasSpuriousViolation = false
+	s.spuriousFindings = 0
+	s.Alike = ""
 	s.model = nil
 	s.stateGraph = nil
 	s.Breaks = nil

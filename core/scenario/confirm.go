@@ -12,7 +12,7 @@ func (s *Search) needsConfirmation() bool {
 		return false
 	}
 	// The search ended at a violation that no real run has, so it has shown nothing.
-	if s.hasSpuriousViolation {
+	if s.spuriousFindings > 0 {
 		return true
 	}
 
@@ -37,9 +37,10 @@ func (s *Search) unreachedClaims() []*Reachable {
 // beginConfirmation starts the full search.
 func (s *Search) beginConfirmation() {
 	s.quickCounts = s.finalCounts()
-	if s.hasSpuriousViolation {
+	if s.spuriousFindings > 0 {
 		s.Breaks = nil
 		s.Reached = nil
+		s.spuriousFindings = 0
 	}
 
 	scene := *s.modelConfig

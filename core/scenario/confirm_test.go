@@ -202,3 +202,27 @@ func TestSearchWithAPausedNodeEnds(t *testing.T) {
 		"pause A1; explore numbers 1..1 values red", scenario.Bounds{States: 1000})
 	require.True(t, s.Complete(), s.Text())
 }
+
+// The quick search has a path on which a restarted proposer sends an accept that no real one does.
+func TestPathThatNeedsAForgedMessageIsNoViolation(t *testing.T) {
+	const text = "protocol textbook; proposers P1 P2; acceptors A1; " +
+		"explore attempts 2 values red blue crashes 1 depth 9; expect safe chosen-once"
+	s := searchOf(t, text, scenario.Bounds{})
+	require.Empty(t, s.Breaks)
+	require.True(t, s.Complete(), s.Text())
+
+	s = searchOf(t, text, scenario.Bounds{States: s.Result.Distinct - 1000})
+	require.True(t, s.Actors, "the quick search must reach the path")
+	require.Empty(t, s.Breaks)
+	require.False(t, s.Complete(), s.Text())
+}
+
+func TestCounterexampleKeepsTheForgedMessagesOfItsScenario(t *testing.T) {
+	s := searchOf(t, "protocol textbook; proposers P1; acceptors A1; schedule by-hand; "+
+		"forge accept(n=7 v=blue) P1 -> A1; explore numbers 1..1 values red; "+
+		"expect violation chosen-once", scenario.Bounds{})
+	require.Len(t, s.Breaks, 1)
+	shown := s.Breaks[0].Counterexample()
+	require.Contains(t, shown, "\nforge ")
+	require.True(t, runSearch(t, shown).Passed, shown)
+}

@@ -136,13 +136,15 @@ func (s *Search) addReachedState(f *explore.Finding) {
 			})
 	}
 	for i, c := range s.reachabilityClaims {
-		if f.Violation>>i&1 == 1 {
-			x.Claim = c
-			s.Reached = append(s.Reached, x)
-			if s.mayFindImpossibleRun() && (sub == nil || !sub.satisfies(c)) {
-				s.hasSpuriousViolation = true
-			}
+		if f.Violation>>i&1 == 0 {
+			continue
 		}
+		if sub == nil || (s.mayFindImpossibleRun() && !sub.satisfies(c)) {
+			s.spuriousFindings++
+			continue
+		}
+		x.Claim = c
+		s.Reached = append(s.Reached, x)
 	}
 }
 

@@ -128,6 +128,7 @@ func (c *verdictTally) compare(t *testing.T, text string, actors bool, e effort)
 		c.violated.Add(1)
 		// A false alarm is as wrong as a false "safe".
 		shown := s.Breaks[0].Counterexample()
+		assert.NotContains(t, shown, "\nforge ", text)
 		replay, err := searchWithin(shown, limits)
 		if assert.NoError(t, err, "%s\n%s", text, shown) {
 			assert.NotContains(t, expectationsMet(replay), false, "%s\n%s", text, shown)
@@ -137,6 +138,7 @@ func (c *verdictTally) compare(t *testing.T, text string, actors bool, e effort)
 		assert.Nil(t, refute(s, e.runs, *oracleSeed), "%s\n%s", text, s.Text())
 	default:
 		c.incomplete.Add(1)
+		assert.NotContains(t, s.Full, "no real run", text)
 	}
 }
 

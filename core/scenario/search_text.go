@@ -262,6 +262,8 @@ func (s *Search) unconfirmedText() string {
 	switch {
 	case s.Full == stopReasonUser:
 		return text + "was stopped before it finished"
+	case s.Full == stopReasonSpurious:
+		return text + "found " + s.Full
 	case s.Full != "":
 		return text + "found too many " + s.Full
 	case s.Over:

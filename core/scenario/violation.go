@@ -38,8 +38,10 @@ func (s *Search) addFindings() {
 		way, shown := s.pathAsScenarioLines(f.At)
 		b.Path = way
 		for i, name := range s.model.Broken(f.Violation) {
-			s.hasSpuriousViolation = s.hasSpuriousViolation || shown == nil ||
-				(s.mayFindImpossibleRun() && !shown.violatesCheck(name))
+			if shown == nil || (s.mayFindImpossibleRun() && !shown.violatesCheck(name)) {
+				s.spuriousFindings++
+				continue
+			}
 			b.Check = name
 			if i == 0 || s.Named {
 				s.Breaks = append(s.Breaks, b)

@@ -136,8 +136,8 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 		}
 		x.extraProposals = len(numbers)
 		if x.extraProposals > 0 {
-			x.bounds += " numbers " + formatNumber(numbers[0]) + ".." +
-				formatNumber(numbers[len(numbers)-1]) +
+			x.bounds += " numbers " + strconv.FormatInt(numbers[0], 10) + ".." +
+				strconv.FormatInt(numbers[len(numbers)-1], 10) +
 				" values " + strings.Join(r.valuesToPropose(), " ")
 		}
 	}
