@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -225,4 +226,30 @@ func TestCounterexampleKeepsTheForgedMessagesOfItsScenario(t *testing.T) {
 	shown := s.Breaks[0].Counterexample()
 	require.Contains(t, shown, "\nforge ")
 	require.True(t, runSearch(t, shown).Passed, shown)
+}
+
+func TestVerdictNamesTheEventsThatNeedTime(t *testing.T) {
+	const (
+		core   = "protocol multi-paxos rules=2; servers S1 S2; "
+		log    = "protocol textbook-log; servers S1 S2; "
+		commit = "protocol three-phase-commit; coordinator K; participants R1; "
+		rounds = "protocol rounds; servers S1 S2; detector accurate 5ms; "
+	)
+	for text, wanted := range map[string][]string{
+		core + "explore": {"clocks", "timers", "nobody", "further elections"},
+		core + "explore timeouts 1 suspicions 1 elections 1": {"clocks"},
+		log + "explore timeouts 0 elections 1":               {"clocks", "timers", "nobody"},
+		commit + "explore":                                   {"timers", "nobody"},
+		rounds + "explore timeouts 1":                        {"nobody"},
+		rounds + "explore timeouts 1 suspicions 1":           {"the detector"},
+	} {
+		s := searchOf(t, text, scenario.Bounds{States: 1})
+		terms := reportOf(t, s).Bounds
+		var subjects []string
+		for _, term := range terms[slices.Index(terms, [2]string{"writes", "are instant"})+1:] {
+			subjects = append(subjects, term[0])
+			assert.Contains(t, s.Bounds(), term[0]+" "+term[1])
+		}
+		assert.Equal(t, wanted, subjects, text)
+	}
 }

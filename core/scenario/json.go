@@ -1,6 +1,8 @@
 package scenario
 
 import (
+	"slices"
+
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/trace"
@@ -148,7 +150,8 @@ func (b *Break) writeJSON(w *trace.JSONWriter) {
 // expectations about the search.
 func (s *Search) writeBoundsAndClaims(w *trace.JSONWriter) {
 	w.Open("bounds", '[')
-	for _, term := range append(describeSearchBounds(s.Explore), s.implicitBounds()...) {
+	terms := slices.Concat(describeSearchBounds(s.Explore), s.implicitBounds(), s.boundsOnTime())
+	for _, term := range terms {
 		w.Strings("", term[:])
 	}
 	w.Close(']')

@@ -147,6 +147,12 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	if last := strings.LastIndex(words, ";"); last >= 0 {
 		words = strings.ReplaceAll(words[:last], ";", ",") + ", and" + words[last+1:]
 	}
+	if r.hasLogReplicas() {
+		words += ". Clocks " + r.stoppedClocksText()
+	}
+	if len(later) > 0 {
+		words += ". The run's later commands are issued at once, without waiting for replies"
+	}
 	return text, words + ". Left out: " + r.describeUnsearchedFaults(&x, past), nil
 }
 
@@ -174,7 +180,8 @@ func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 		}
 	}
 
-	add(r.Protocol.Decree != nil, "further proposals")
+	add(r.hasLogReplicas(), "further elections")
+	add(r.Protocol.Decree != nil, "suspected failures, further proposals")
 	add(r.Protocol.Decree == nil, "further commands")
 	// Without learners, the search checks the acceptors' votes and does not deliver their replies.
 	add(r.Protocol.Decree != nil && r.nodesWithRole(sim.Learner) == 0, "learning the chosen value")

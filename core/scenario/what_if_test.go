@@ -171,3 +171,18 @@ func TestSearchListsTheRecoveryActionsItDoesNotExplore(t *testing.T) {
 		require.Contains(t, omitted, repair)
 	}
 }
+
+func TestSearchFromAMomentSaysThatTimeIsLeftOut(t *testing.T) {
+	r := runUntil(t, "protocol multi-paxos\nservers S1\nclients C1\nS1 leads\n"+
+		"at 100ms C1 sends m1\n", (*scenario.Run).Ended)
+	for effort := range scenario.Efforts {
+		_, words, err := r.Question(0, effort)
+		require.NoError(t, err)
+		require.Contains(t, words, "no lease expires")
+		require.Contains(t, words, "at once")
+	}
+
+	_, words, err := r.Question(len(r.Log.Records)-1, 0)
+	require.NoError(t, err)
+	require.NotContains(t, words, "at once", "no command is left")
+}
