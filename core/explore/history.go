@@ -142,8 +142,7 @@ func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
 		for i := range facts {
 			g.initialChecker.Observe(n, &facts[i])
 			g.byID[0].truePredicates |= g.goalConditions.evalOnRecord(&facts[i])
-			g.byID[0].valueDecided = g.byID[0].valueDecided ||
-				decisionRecordKinds>>facts[i].Kind&1 == 1
+			g.byID[0].valueDecided = g.byID[0].valueDecided || g.isDecision(&facts[i])
 			n++
 		}
 	}
@@ -308,7 +307,7 @@ func (t *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
 			x.traceRecordSetID = t.recordSets.add(x.traceRecordSetID, top, false)
 			x.truePredicates |= t.goalConditions.evalOnRecord(&t.traceRecords[top])
 		}
-		x.valueDecided = x.valueDecided || decisionRecordKinds>>t.traceRecords[top].Kind&1 == 1
+		x.valueDecided = x.valueDecided || t.isDecision(&t.traceRecords[top])
 	}
 	part := t.storeVerdicts(&x)
 
@@ -332,6 +331,20 @@ func (t *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
 		t.byID[at].uniqueExtensionMask |= 1 << chain
 	}
 	return next
+}
+
+// isDecision reports whether r learns or executes a value, or ends a transaction.
+func (t *traceHistoryTable) isDecision(r *trace.Record) bool {
+	return decisionRecordKinds>>r.Kind&1 == 1 || t.endsTransaction(*r)
+}
+
+// endsTransaction reports whether r is a commit or an abort.
+func (t *traceHistoryTable) endsTransaction(r trace.Record) bool {
+	if r.Kind != trace.Note {
+		return false
+	}
+	note := t.traceLog.Names.Bytes(r.Note)
+	return string(note) == trace.Commits || string(note) == trace.Aborts
 }
 
 // markIfRecordSetShared reports whether an earlier history has the same set of trace records as the

@@ -505,3 +505,22 @@ func TestSearchFindsFinalStatesWhereAProposerCrashLeftNothingChosen(t *testing.T
 	require.False(t, v.First.Searches[0].Actors)
 	require.True(t, v.First.Searches[1].Actors)
 }
+
+func TestCommitsAndAbortsCountAsDecisions(t *testing.T) {
+	for _, protocol := range []string{"two-phase-commit", "three-phase-commit"} {
+		for _, vote := range []string{"yes", "no"} {
+			// The second search checks no property.
+			for _, claim := range []string{"safe", "some end K.state = committed"} {
+				stuck := func(faults string) int {
+					s := searchOf(t, "protocol "+protocol+"; coordinator K; participants R1 R2; "+
+						"schedule by-hand; R1 votes "+vote+"; K proposes t1; "+
+						"explore messages once"+faults+"; expect "+claim, scenario.Bounds{})
+					require.True(t, s.Result.Settled)
+					return s.Result.Stuck
+				}
+				require.Zero(t, stuck(""), "%s, %s, %s", protocol, vote, claim)
+				require.Positive(t, stuck(" crashes 1 restarts 0"), "a crash blocks the others")
+			}
+		}
+	}
+}
