@@ -9,6 +9,7 @@ type issuedCommand struct {
 	issueEvent    int32 // index of the record that first issued it
 	issuedAt      int64
 	minHistoryLen int32 // longest command sequence in any reply before it was issued
+	observedLen   int32 // its first answer reflects at least this many executed commands
 	chosen        bool  // it was chosen or learned
 	answered      bool  // a client received a reply to it
 	lockGranted   bool  // its reply granted the lock

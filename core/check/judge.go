@@ -54,6 +54,7 @@ type Judge struct {
 	executionsDiverged bool                   // executions diverged at any time
 	repliedHistory     longestCommandSequence // states that clients were shown
 	sawStaleRead       bool                   // checkReadValue has found a violation
+	reversedRead       propertyVerdict        // the result of checkReadOrder; see verdict
 	replies            replyLog
 	learnedValues      intPairMap
 	slotPromises       intPairMap // per-slot promises, by slot and acceptor
@@ -120,6 +121,7 @@ func (j *Judge) Reset(c Config) {
 	j.leaders.current = 0
 	j.progress = livenessTracker{}
 	j.sawStaleRead = false
+	j.reversedRead = propertyVerdict{}
 	j.resetTables()
 }
 
@@ -157,6 +159,7 @@ func (j *Judge) CopyFrom(o *Judge) {
 	j.orderDiverged = o.orderDiverged
 	j.executionsDiverged = o.executionsDiverged
 	j.sawStaleRead = o.sawStaleRead
+	j.reversedRead = o.reversedRead
 	j.lockHolders = o.lockHolders
 	j.progress = o.progress
 
@@ -307,6 +310,9 @@ func (j *Judge) onReply(i int, r *trace.Record) {
 		straight := j.repliedHistory.extend(&j.traceLog.Histories, r.State, i, r.Node)
 		j.checkPrefixConsistency(i, r, straight)
 		j.checkLinearizable(i, r, straight, c)
+		if t := &j.traceLog.Histories; c != nil && j.executedHistory.hasPrefix(t, r.State) {
+			c.observe(i, int(t.Len(r.State)))
+		}
 	} else {
 		j.checkReadValue(i, r, c)
 	}
@@ -338,8 +344,8 @@ func (j *Judge) End(now int64, quiet bool) {
 
 // Violations returns the violations found since the previous call, in order. Each property reports
 // only its first violation, except "prefix", which reports up to eight, and "linearizable", which
-// may report a stale value and then a stale state. The slice is valid until the next call of any
-// method.
+// may report a read that goes backwards, then a stale value, and then a stale state. The slice is
+// valid until the next call of any method.
 func (j *Judge) Violations() []Violation {
 	fresh := j.violations[j.numReportedViolations:]
 	j.numReportedViolations = len(j.violations)
@@ -366,7 +372,7 @@ func (j *Judge) Result(name string) Result {
 	case propAllExecute:
 		return j.checkAllServersExecutedAll()
 	}
-	return j.verdicts[p].result(name)
+	return j.verdict(p).result(name)
 }
 
 // Results appends to dst the verdicts on the safety properties that are checked in this run. It
@@ -375,10 +381,19 @@ func (j *Judge) Result(name string) Result {
 func (j *Judge) Results(dst []Result) []Result {
 	for p := range lastSafetyProperty + 1 {
 		if j.isPropertyEnabled(p) && (p != propInvariants || j.verdicts[p].violations > 0) {
-			dst = append(dst, j.verdicts[p].result(propertyNames[p]))
+			dst = append(dst, j.verdict(p).result(propertyNames[p]))
 		}
 	}
 	return dst
+}
+
+// verdict returns the verdict on a safety property. A read that goes backwards is kept apart, so that
+// it hides no later violation, whose record is part of a link's trace hash.
+func (j *Judge) verdict(p property) *propertyVerdict {
+	if p == propLinearizable && j.verdicts[p].violations == 0 && j.reversedRead.violations > 0 {
+		return &j.reversedRead
+	}
+	return &j.verdicts[p]
 }
 
 func (v *propertyVerdict) result(name string) Result {
@@ -413,14 +428,18 @@ func (j *Judge) markApplicable(p property) bool {
 // the explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates
 // the trace hash in shared links.
 func (j *Judge) addViolation(p property, event, other int, why ...any) {
-	v := &j.verdicts[p]
 	detail := j.formatResultDetail(why...)
+	j.reportViolation(&j.verdicts[p],
+		Violation{Name: propertyNames[p], Event: event, Other: other, Detail: detail})
+}
+
+// reportViolation adds a violation to verdict v, and to the next result of Violations.
+func (j *Judge) reportViolation(v *propertyVerdict, found Violation) {
 	if v.violations == 0 {
-		v.violatingEvent = int32(event)
-		v.conflictingEvent = int32(other)
-		v.detail = detail
+		v.violatingEvent = int32(found.Event)
+		v.conflictingEvent = int32(found.Other)
+		v.detail = found.Detail
 	}
 	v.violations++
-	j.violations = append(j.violations,
-		Violation{Name: propertyNames[p], Event: event, Other: other, Detail: detail})
+	j.violations = append(j.violations, found)
 }

@@ -11,7 +11,8 @@ import (
 // same properties violated. If their AppendMemory output is also equal, they will reach the same
 // verdicts on any further records. A search uses this to identify equivalent states. Crashes,
 // restarts, step-downs and messages sent by clients affect verdicts only through this output, so
-// they need not be part of that set.
+// they need not be part of that set. A read whose reply has no state must have been issued before
+// the start, as every command of a search is.
 //
 // Most checks contribute nothing, because they compare each record with all earlier ones regardless
 // of order. The others contribute the following:

@@ -17,15 +17,20 @@ var missingKeyReply = []byte("nothing")
 // server has either executed nothing, or does not reveal its state. The answer must come from the
 // last write of k that was confirmed before the read was issued, or from a later write.
 func (j *Judge) checkReadValue(i int, r *trace.Record, read *issuedCommand) {
-	if read == nil || read.minHistoryLen == 0 || r.VValue == 0 {
+	if read == nil || r.VValue == 0 || !j.propertyStillHolds(propLinearizable) {
 		return
 	}
 	name, key, _ := j.parseCommand(r.Value)
-	if string(name) != "get" || !j.markApplicable(propLinearizable) {
+	if string(name) != "get" {
 		return
 	}
+	if read.minHistoryLen > 0 {
+		j.markApplicable(propLinearizable)
+	}
+
 	write := j.lastConfirmedWrite(key, read)
 	if write == nil || j.keyMayHaveValue(key, j.traceLog.Names.Bytes(r.VValue), write) {
+		j.checkReadOrder(i, r, key, read, write)
 		return
 	}
 	j.sawStaleRead = true

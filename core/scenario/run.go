@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/protocols"
@@ -50,12 +51,13 @@ type Run struct {
 	busyAtTimeLimit        bool // the cluster was still busy at the time limit
 	earlierCaseFinalStates *Finals
 	scheduler              stepScheduler
-	messageRules           []*messageRule  // steps that apply to future messages
-	crashesOnSend          []*messageRule  // crashes that wait for a message
-	crashesOnWrite         []*crashOnWrite // crashes that wait for a record
-	numCheckedEvents       int             // the number of trace records that the checks have read
-	eventLimit             int             // the maximum number of events
-	scriptDone             bool            // all steps are done, and only searches remain
+	messageRules           []*messageRule   // steps that apply to future messages
+	crashesOnSend          []*messageRule   // crashes that wait for a message
+	crashesOnWrite         []*crashOnWrite  // crashes that wait for a record
+	numCheckedEvents       int              // the number of trace records that the checks have read
+	reversedRead           *check.Violation // a violation that endScript may record
+	eventLimit             int              // the maximum number of events
+	scriptDone             bool             // all steps are done, and only searches remain
 	searches               []*Search
 	searchBounds           Bounds // the limits for each search
 	evalCost               int    // the work done between events; see cost.go
@@ -311,6 +313,29 @@ func (r *Run) recordViolation(v *check.Violation) {
 		!slices.Contains(r.protocolOptions["replies"], "value") {
 		return
 	}
+	if r.isReversedRead(v) {
+		r.reversedRead = new(*v)
+		return
+	}
+	r.appendViolationRecord(v)
+}
+
+// isReversedRead reports whether v is a conflict between the values of two reads.
+func (r *Run) isReversedRead(v *check.Violation) bool {
+	return v.Name == "linearizable" && r.Log.Records[v.Event].State == 0 &&
+		strings.HasPrefix(r.cluster.Word(r.Log.Records[v.Other].Value), "get(")
+}
+
+// recordReversedRead records a read that went backwards, if it is the run's only violation. Release
+// 0.9 did not detect it, and its links to other violations must keep their trace hashes.
+func (r *Run) recordReversedRead() {
+	isViolation := func(rec trace.Record) bool { return rec.Kind == trace.Violation }
+	if r.reversedRead != nil && !slices.ContainsFunc(r.Log.Records, isViolation) {
+		r.appendViolationRecord(r.reversedRead)
+	}
+}
+
+func (r *Run) appendViolationRecord(v *check.Violation) {
 	rec := trace.New(trace.Violation, trace.NoNode)
 	rec.Note = r.Log.Names.Of(v.Name)
 	rec.Value = r.Log.Names.Of(v.Detail)
@@ -333,6 +358,7 @@ func (r *Run) endScript() {
 	}
 	r.Judge.End(int64(r.World.Now), r.endedIdle)
 	r.runChecks()
+	r.recordReversedRead()
 	r.scheduler.reportUnexecutedSteps(r)
 	r.scriptDone = true
 	if len(r.searches) == 0 || r.err != nil {
