@@ -38,7 +38,7 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 		}
 		due, next := all.expiredLeases(now, store, 1000)
 		for l := range store.LeasesRenewedAfter(0) {
-			end := all.expiry(now, &l) + leaseTTLMargin
+			end := all.revocationTime(now, &l)
 			if slices.Contains(due, l) != (end <= now) ||
 				next > max(end, now+minExpiryCheckInterval) {
 				t.Fatalf("at %d, %v ends at %d, but got %v and %d", now, l, end, due, next)

@@ -96,10 +96,16 @@ func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
 	store, all := storeWithLeases(2, 81, 100, kv.MaxLeaseTTL), new(leaseClock)
 	all.recordRenewals(0, store)
 	all.extendForOutage(90*second, 10*second)
-	require.EqualValues(t, 92, expirySeconds(all, store, 1), "the grace is no longer than the term")
-	require.EqualValues(t, 93, expirySeconds(all, store, 2))
-	require.EqualValues(t, 110, expirySeconds(all, store, 3))
-	require.EqualValues(t, kv.MaxLeaseTTL+10, expirySeconds(all, store, 4))
+	for id, want := range map[int64]struct{ reported, revoked paxos.Time }{
+		1: {12, 92}, // the grace is no longer than the TTL
+		2: {91, 93},
+		3: {110, 110},
+		4: {kv.MaxLeaseTTL + 10, kv.MaxLeaseTTL + 10},
+	} {
+		l, _ := store.Lease(id)
+		require.Equal(t, want.reported, expirySeconds(all, store, id))
+		require.Equal(t, want.revoked, all.revocationTime(0, &l)/second)
+	}
 }
 
 func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
@@ -253,4 +259,22 @@ func keepAlive(ctx context.Context, n *Node, id int64) error {
 		time.Sleep(300 * time.Millisecond)
 	}
 	return nil
+}
+
+func TestRenewalOfMoreLeasesThanFitACommandRenewsThemAll(t *testing.T) {
+	withQuietNode(t, func(t *testing.T, n *quietNode) {
+		ids := make([]int64, 2*kv.MaxLeaseBatch+1)
+		for i := range ids {
+			ids[i] = int64(1 + i%3)
+		}
+		do(t, n.Node, grant(1, 10))
+		do(t, n.Node, grant(2, 20))
+		last := do(t, n.Node, grant(3, 30)).Leases[0].Renewal
+
+		renewed, err := n.KeepAlive(t.Context(), ids)
+		require.NoError(t, err)
+		for i, id := range ids {
+			require.Equal(t, kv.Lease{ID: id, TTL: 10 * id, Renewal: last + uint64(1+i)}, renewed[i])
+		}
+	})
 }

@@ -114,7 +114,8 @@ func roundUpToLeaseResolution(at paxos.Time) paxos.Time {
 	return at - at%renewalTimeResolution + renewalTimeResolution
 }
 
-// expiry returns the time at which a lease expires.
+// expiry returns the time at which a lease expires. It omits the grace period, because the outage
+// may have been this node's alone, and the leader then grants none.
 func (c *leaseClock) expiry(now paxos.Time, l *kv.Lease) paxos.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,8 +131,15 @@ func (c *leaseClock) expiryLocked(now paxos.Time, l *kv.Lease) paxos.Time {
 	if i < len(c.renewalTimes) {
 		renewed = c.renewalTimes[i].appliedAt
 	}
-	return max(renewed+leaseDuration(l),
-		c.outageEndedAt+min(leaseDuration(l), c.scaleWaitForSlowNetwork(leaseGraceAfterOutage)))
+	return renewed + leaseDuration(l)
+}
+
+// revocationTime returns the time from which this node would end a lease if it were the leader. The
+// caller must hold mu.
+func (c *leaseClock) revocationTime(now paxos.Time, l *kv.Lease) paxos.Time {
+	grace := min(leaseDuration(l), c.scaleWaitForSlowNetwork(leaseGraceAfterOutage))
+	end := max(c.expiryLocked(now, l), c.outageEndedAt+grace)
+	return end + c.scaleWaitForSlowNetwork(leaseTTLMargin)
 }
 
 // expiredLeases returns the leases that have expired, and the time at which to check again. The
@@ -142,7 +150,7 @@ func (c *leaseClock) expiredLeases(
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	due, next = c.expiries.expiredLeases(now, store, most, func(l kv.Lease) paxos.Time {
-		return c.expiryLocked(now, &l) + c.scaleWaitForSlowNetwork(leaseTTLMargin)
+		return c.revocationTime(now, &l)
 	})
 	if len(due) == most {
 		return due, now
