@@ -40,7 +40,7 @@ func (b *testBinaryBuilder) buildAllMutants(pkg string) (testBinary, error) {
 	}
 	var included []mutant
 	for _, m := range b.mutants {
-		if m.testPackage() != pkg && (pkg != scenarioPackage || m.killingScenario == "") {
+		if m.testPackage() != pkg && (pkg != scenarioPackage || m.killingScenarios == "") {
 			continue
 		}
 		if _, _, _, err := m.mutatedFunction(""); err == nil {

@@ -10,7 +10,7 @@
 // also fails if a test kills a mutant that is marked as equivalent. The -check flag only validates
 // the tables, and checks that no test pins a seed without a mutant (see pins.go).
 //
-// For some mutants, the table also names a library scenario. The exhaustive searches of that
+// For some mutants, the table also names library scenarios. The exhaustive searches of each
 // scenario must find the bug without help from any other test.
 //
 // For others, it names cases of the enumeration of disk damage (see package storesim in
@@ -19,7 +19,8 @@
 //
 // The mutants in nodes.txt name a regression script of the whole-node simulation. See nodes.go.
 // Their names begin with "node:", or with "divergence:" if they concern a state that diverges, so
-// `-run ^node:` selects the first group.
+// `-run ^node:` selects the first group. Those against leases and watches, there and in
+// promises.txt, begin with "lease:" and "watch:".
 //
 // With -simulators, no tests run. Instead, the swarm, the adversary and the search must find the
 // mutants of core/paxos on their own. See simulators.go. The random simulation of whole nodes must
@@ -43,13 +44,16 @@ var mutantTableText string
 //go:embed calls.txt
 var fileCallMutantTableText string
 
+//go:embed promises.txt
+var promiseMutantTableText string
+
 // mutant is one entry of the table.
 type mutant struct {
 	name               string
 	file               string
 	oldText, newText   string
 	whyEquivalent      string // why no test can kill the mutant; if empty, a test must kill it
-	killingScenario    string // a scenario whose searches must kill it on their own; optional
+	killingScenarios   string // scenarios whose searches must each kill it on their own; optional
 	killingPackage     string // the package whose tests must kill it; defaults to that of file
 	testPattern        string // a pattern that selects some of those tests; optional
 	killingDamageCases string // a pattern for the damage cases that must kill it instead; optional
@@ -87,7 +91,11 @@ func runMutationTests(only string, check, simulators bool) error {
 	if err != nil {
 		return err
 	}
-	all = slices.Concat(all, ofNodes, ofCalls)
+	ofPromises, err := parseMutantTable("promises.txt", promiseMutantTableText)
+	if err != nil {
+		return err
+	}
+	all = slices.Concat(all, ofNodes, ofCalls, ofPromises)
 
 	if simulators {
 		return errors.Join(simulateCoreMutants(all, wanted), fuzzMutantsInNodeSim(all, wanted))
@@ -149,7 +157,7 @@ func (m *mutant) parseLine(line string) bool {
 		m.regressionScript = line[len("script: "):]
 		m.killingPackage = nodeSimPackage
 	case strings.HasPrefix(line, "search: "):
-		m.killingScenario = line[len("search: "):]
+		m.killingScenarios = line[len("search: "):]
 	case strings.HasPrefix(line, "simulators: "):
 		m.expectedSimResult = line[len("simulators: "):]
 		class, _, _ := strings.Cut(m.expectedSimResult, " ")

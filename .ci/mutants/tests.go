@@ -114,8 +114,10 @@ func slowTestsPattern(b *testBinaryBuilder, pkg string) (string, error) {
 
 // survivesTests runs the tests against the mutant, and reports whether it survives.
 func (m *mutant) survivesTests(b *testBinaryBuilder, slowTests string) (lives bool, err error) {
-	if err := m.checkKilledByModelCheck(b); err != nil {
-		return false, err
+	for id := range strings.FieldsSeq(m.killingScenarios) {
+		if err := m.checkKilledByModelCheck(b, id); err != nil {
+			return false, err
+		}
 	}
 	tests, err := b.buildForMutant(*m, m.testPackage())
 	if err != nil {
@@ -187,25 +189,21 @@ func (m *mutant) testPackage() string { return cmp.Or(m.killingPackage, filepath
 // scenarioPackage is the package whose tests run the scenarios.
 const scenarioPackage = "core/scenario/library"
 
-// checkKilledByModelCheck runs the mutant's search scenario, if it has one, and returns an error
+// checkKilledByModelCheck runs the scenario with the given ID on the mutant, and returns an error
 // unless a search finds a violation. The scenario could also fail because of its other
 // expectations, so it looks for the search's message in the output instead of using the exit
 // status.
-func (m *mutant) checkKilledByModelCheck(b *testBinaryBuilder) error {
-	if m.killingScenario == "" {
-		return nil
-	}
+func (m *mutant) checkKilledByModelCheck(b *testBinaryBuilder, id string) error {
 	tests, err := b.buildForMutant(*m, scenarioPackage)
 	if err != nil {
 		return err
 	}
-	cmd := tests.command("-test.run=^TestEveryScenarioPasses$/^"+m.killingScenario+"$",
+	cmd := tests.command("-test.run=^TestEveryScenarioPasses$/^"+id+"$",
 		"-test.timeout", slowTestsTimeout.String())
 	if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), " is violated after ") {
-		return fmt.Errorf("%s: the searches of %s found no violation:\n%s", m.name,
-			m.killingScenario, out)
+		return fmt.Errorf("%s: the searches of %s found no violation:\n%s", m.name, id, out)
 	}
-	fmt.Printf("found      %-64s by the searches of %s\n", m.name, m.killingScenario)
+	fmt.Printf("found      %-64s by the searches of %s\n", m.name, id)
 	return nil
 }
 

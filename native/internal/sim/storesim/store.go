@@ -50,6 +50,7 @@ type kvWorkload struct {
 	eventsByKey         map[string][]kv.Event // the same events, grouped by key
 	longestHistory      int                   // the most events that were ever uncompacted
 	leases              map[int64]*trackedLease
+	checksLeaseClocks   bool // checkLeaseClocks has begun
 	watchers            map[*sim.Process]*watcher
 }
 
@@ -191,7 +192,7 @@ func (w *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
 		_, _ = n.Do(ctx, compaction(n))
 		w.freeQuota(ctx, p)
 	default:
-		w.grantLease(ctx, p)
+		w.holdLease(ctx, p)
 	}
 }
 
@@ -323,7 +324,7 @@ func (w *kvWorkload) Overload(p *sim.Process, commands int, timeout time.Duratio
 	if commands > w.world.Plan.Limits.Window { // add a lease that must survive the overload
 		ctx, cancel := p.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		w.grantLease(ctx, p)
+		w.holdLease(ctx, p)
 	}
 	n := kvNodeOfProcess(p)
 	leaves := w.world.Now() + timeout
