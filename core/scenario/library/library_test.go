@@ -67,7 +67,7 @@ func TestEveryScenarioIsCanonicallyFormatted(t *testing.T) {
 func TestEveryScenarioPasses(t *testing.T) {
 	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		switch e.ID {
-		case "E-25", "L-12", "T-12", "X-19", "X-20": // these take longer than all others together
+		case "E-25", "L-12", "T-12", "X-19", "X-20", "X-22": // these take longer than all the rest
 			testenv.Slow(t)
 		}
 		v, err := scenario.RunFile(f, scenario.Choice{First: func(r *scenario.Run) {
