@@ -29,3 +29,33 @@ func TestStaleReadFromAnEmptyStoreIsDetected(t *testing.T) {
 			func(r trace.Record) bool { return r.Kind == trace.Violation }), protocol)
 	}
 }
+
+func TestReadThatGoesBackwardsIsTracedOnlyAsTheSoleViolation(t *testing.T) {
+	const text = `protocol multi-paxos rules=2 reads=local replies=value
+servers S1 S2 S3
+clients C1 C2
+machine kv
+until 520ms
+S1 leads
+at 100ms C1 sends put(k,1) to S1
+at 300ms cut S1 -> C1
+partition S1 S2 | S3
+C1 sends put(k,2) to S1
+at 350ms C2 sends get(k) to S1
+at 380ms C2 sends get(k) to S3
+`
+	run := func(text string) *scenario.Run {
+		file, err := scenario.Parse("", text, scenario.Known())
+		require.NoError(t, err)
+		r, err := scenario.First(file, scenario.Choice{})
+		require.NoError(t, err)
+		require.False(t, r.Verdict().Passed)
+		return r
+	}
+	records := run(text).Log.Records
+	require.Equal(t, trace.Violation, records[len(records)-1].Kind)
+
+	r := run(text + "at 410ms heal\nC2 sends put(k,3) to S1\npartition S1 S2 | S3\n" +
+		"at 480ms C2 sends get(k) to S3\n")
+	require.True(t, r.IsOf("57dc64bd70a58e91"), "the hash must stay that of release 0.9")
+}

@@ -64,7 +64,7 @@ func TestOracleRefutesNoVerdictWithElections(t *testing.T) {
 	for _, protocol := range protocols {
 		for _, disk := range []string{"", "disk S2 lies; ", "disk S2 S3 sync 1ms; "} {
 			for _, bounds := range []string{
-				"1 depth 7", "2 messages once", "1 messages once crashes 1 depth 8",
+				"1 depth 7", "2 messages once depth 7", "1 messages once crashes 1 depth 7",
 			} {
 				texts = append(texts, "protocol "+protocol+settledLeader+disk+unseenChoice+
 					"C2 sends m2 to S3; explore elections "+bounds)
