@@ -303,6 +303,9 @@ func stepTextWithoutTiming(a Action) string {
 		for i := range a.Commands {
 			text += " " + a.Commands[i].Text
 		}
+		if a.Bytes > 0 {
+			text += " of " + strconv.Itoa(a.Bytes) + "B"
+		}
 		if a.HasTo {
 			text += " to " + strings.Join(a.To, " ")
 		}

@@ -44,9 +44,14 @@ func TestWhatIfSearchStartsFromTheSelectedEvent(t *testing.T) {
 			words)
 		begun := runUntil(t, text, func(*scenario.Run) bool { return true })
 		require.Len(t, begun.Searches(), 1, text)
-		was := runUntil(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > event })
-		require.Equal(t, was.World.StateHash(), stateWithout(t, text), "%s at %d:\n%s", e.ID, event,
-			text)
+		reached := func(r *scenario.Run) bool { return len(r.Log.Records) > event }
+		state := stateWithout(t, text)
+		// The sizes of commands set the replicas' limits from the start, so those lines must stay.
+		if _, later, _ := strings.Cut(text, " rest\n"); strings.Contains(later, " of ") {
+			state = runUntil(t, text, reached).World.StateHash()
+		}
+		require.Equal(t, runUntil(t, e.Text, reached).World.StateHash(), state, "%s at %d:\n%s",
+			e.ID, event, text)
 		asked++
 	}
 	require.Greater(t, asked, 200)
@@ -185,4 +190,12 @@ func TestSearchFromAMomentSaysThatTimeIsLeftOut(t *testing.T) {
 	_, words, err := r.Question(len(r.Log.Records)-1, 0)
 	require.NoError(t, err)
 	require.NotContains(t, words, "at once", "no command is left")
+}
+
+func TestSearchFromAMomentKeepsTheSizesOfLaterCommands(t *testing.T) {
+	r := runUntil(t, "protocol multi-paxos\nservers S1\nclients C1\nS1 leads\n"+
+		"at 100ms C1 sends m1 of 4KiB to S1\n", (*scenario.Run).Ended)
+	text, _, err := r.Question(0, 0)
+	require.NoError(t, err)
+	require.Contains(t, text, "C1 sends m1 of 4096B to S1")
 }
