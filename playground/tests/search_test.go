@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/scenario/library"
 )
 
 const threeAcceptors = "acceptors A1 A2 A3\nproposers P1 P2\n"
@@ -59,13 +60,23 @@ func TestOpeningAnotherRunCancelsTheModelCheck(t *testing.T) {
 	require.Positive(t, p.eventCount())
 }
 
+func TestSearchWithElectionsFinishesAndSaysThatClocksStandStill(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	entry, _ := library.Find("X-22")
+	p := open(t, desktop, linkOf(t, []byte(entry.Text)))
+	p.awaitText(searchSection, "safe within messages once elections 1")
+	p.awaitText(searchSection, "clocks stand still")
+	p.awaitText(".expectations summary", "3 of 3 expectations met")
+}
+
 func TestModelCheckResultIsShownWithItsBounds(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\n" + threeAcceptors +
 		"explore numbers 0..1 values red blue\nexpect safe\n"
 	p := open(t, desktop, linkOf(t, []byte(text)))
 	for _, want := range []string{"safe within numbers 0..1 values red blue", "no other fault",
-		"numbers from 2 on are not covered", "3,921", "23,563"} {
+		"numbers from 2 on are not covered", "timers never fire", "3,921", "23,563"} {
 		p.awaitText(searchSection, want)
 	}
 	require.NotContains(t, p.text(searchSection), "counterexample")

@@ -22,7 +22,7 @@ var coveredByGoTests = map[string]bool{"B-09": true}
 
 // withoutFollowUp lists the scenarios that show a failure but have no follow-up scenario. Either
 // the failure has no fix, or another `case` block in the same file shows the fix.
-var withoutFollowUp = []string{"K-38", "E-04", "E-29", "E-38", "E-42", "T-04"}
+var withoutFollowUp = []string{"K-38", "E-04", "E-29", "E-38", "E-42", "T-04", "X-22"}
 
 func TestEveryFailingScenarioLinksToAFix(t *testing.T) {
 	for _, c := range mustIndex(t) {

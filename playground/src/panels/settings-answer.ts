@@ -87,7 +87,7 @@ function bounds(app: SettingsApp): TemplateResult {
       <dt>Left out</dt>
       <dd>
         More proposers and ballots, ${crash ? "more crashes" : "crashes"}, timeouts,
-        disk faults, separate learners, and whether a value is ever chosen.
+        suspected failures, disk faults, separate learners, and whether a value is ever chosen.
       </dd>
     </dl>`;
 }

@@ -67,7 +67,7 @@ The checks determine what is part of a state, so they affect the number of state
 
 Transitions. In one transition, a message arrives or a node's pending writes become durable. If
 the explore line has the corresponding bound, a proposal number can also start, a timer can fire,
-and a node can crash or restart.
+a server can be suspected or campaign, and a node can crash or restart. No time passes.
 
 State graph. If proposers and acceptors are separate nodes and messages are kept after delivery,
 the quick search uses the state graph of Lamport's Paxos.tla: a proposal number can start at any
