@@ -182,8 +182,8 @@ func TestVerdictGivesTheBoundsAsUnderstood(t *testing.T) {
 	const setup = "protocol paxos; proposers P1 P2; acceptors A1; "
 	const search = "explore numbers 1..1 values red"
 	for text, wanted := range map[string]string{
-		search:                        "(no other fault; writes are instant; numbers from 2 on",
-		"disk sync 1ms; " + search:    "(no other fault; numbers from 2 on",
+		search:                        "(no other fault; writes are instant; timers never fire",
+		"disk sync 1ms; " + search:    "(no other fault; timers never fire",
 		"disk A1 sync 5ms; " + search: "; writes are instant at P1, P2;",
 		search + " wipes 1":           "values red, wipes, 1 (",
 		search + " attempts 1":        "the bound numbers has no effect",

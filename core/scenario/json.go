@@ -1,8 +1,6 @@
 package scenario
 
 import (
-	"slices"
-
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/trace"
@@ -150,8 +148,7 @@ func (b *Break) writeJSON(w *trace.JSONWriter) {
 // expectations about the search.
 func (s *Search) writeBoundsAndClaims(w *trace.JSONWriter) {
 	w.Open("bounds", '[')
-	terms := slices.Concat(describeSearchBounds(s.Explore), s.implicitBounds(), s.boundsOnTime())
-	for _, term := range terms {
+	for _, term := range append(describeSearchBounds(s.Explore), s.implicitBounds()...) {
 		w.Strings("", term[:])
 	}
 	w.Close(']')

@@ -123,8 +123,7 @@ func TestSearchReportsBallotsThatNoProposerCanStart(t *testing.T) {
 			"explore numbers 0..1 values red blue\nexpect safe\n")
 		require.True(t, v.Passed, expectationDetails(v))
 		text := v.First.Searches[0].Text()
-		require.Contains(t, text, "numbers from 2 on are not covered;")
-		require.Contains(t, text, "; no proposer may use 0)")
+		require.Contains(t, text, "numbers from 2 on are not covered; no proposer may use 0)")
 		v = runSearch(t, "protocol paxos "+options+"\n"+nodes+
 			"explore numbers 1..1 values red blue\nexpect safe\n")
 		require.NotContains(t, v.First.Searches[0].Text(), "no proposer may use")
