@@ -90,3 +90,27 @@ void test("a failed run restores the globals", async () => {
   await assert.rejects(Platform.run({ seed: 1, code: Notes }, () => Promise.reject(new Error())));
   assert.deepEqual(globals(), before);
 });
+
+for (const cancels of [false, true])
+  scenario(
+    `a pending request keeps its sender in memory until it ${cancels ? "is canceled" : "expires"}`,
+    async (platform, post) => {
+      const { namespace, network } = platform;
+      const request = new AbortController();
+      const sender = platform.object("a");
+      sender.code = class {
+        async fetch(): Promise<Response> {
+          const silent = namespace.get(namespace.idFromName("b"));
+          silent.fetch("", { signal: request.signal }).catch(() => undefined);
+          return Response.json(0);
+        }
+      };
+      network.isolate("b");
+      assert.equal(await post(), 0);
+      await platform.sleep(60_000);
+      assert.ok(sender.instance);
+      if (cancels) request.abort();
+      await platform.sleep(cancels ? 20_000 : 15 * 60_000);
+      assert.ok(!sender.instance);
+    },
+  );

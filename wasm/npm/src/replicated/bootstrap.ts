@@ -18,8 +18,10 @@ export interface Identity {
  */
 export async function findGroup(address: Address, node: number): Promise<[string[], Paths]> {
   const ownPath = address.places.paths[node]!;
+  const requests = new AbortController();
+  const { signal } = requests;
   const asked = NODES.map(async (peer): Promise<Identity> => {
-    return JSON.parse(await bodyOf(await address.ask(peer, "identity", {}, {})));
+    return JSON.parse(await bodyOf(await address.ask(peer, "identity", {}, { signal })));
   });
   const known = asked.map(async (answer): Promise<[string[], Paths]> => {
     const { founders, paths = UNMOVED } = await answer;
@@ -31,10 +33,13 @@ export async function findGroup(address: Address, node: number): Promise<[string
     if (address.places.moved) throw new Retry("no replica has moved here", { misplaced: true });
     return [disks, UNMOVED];
   };
-  return withTimeout(ATTEMPT_MS, Promise.any(known).catch(createGroup)).catch(
-    (error: unknown) => {
-      if (error instanceof GroupError || error instanceof Retry) throw error;
-      throw new Retry(`a new group needs all three objects: ${error}`);
-    },
-  );
+  try {
+    return await withTimeout(ATTEMPT_MS, Promise.any(known).catch(createGroup));
+  } catch (error) {
+    if (error instanceof GroupError || error instanceof Retry) throw error;
+    throw new Retry(`a new group needs all three objects: ${error}`);
+  } finally {
+    // A request to a silent peer would keep this object in memory.
+    requests.abort();
+  }
 }

@@ -7,6 +7,8 @@ import { Actor, EPOCH, type Host, type Task } from "./scheduler";
 
 /** Cloudflare evicts an instance that has had no events, timers or connections for this long. */
 const HIBERNATE_MS = 10_000;
+/** A request that an instance has sent keeps it in memory for at most this long. */
+const OUTGOING_MS = 15 * 60_000;
 /** Cloudflare retries a failed alarm six times, with a delay that starts here and doubles. */
 const ALARM_RETRY_MS = 2000;
 const ALARM_RETRIES = 6;
@@ -188,11 +190,17 @@ export class Instance extends Actor {
     if (!silently) for (const connection of this.connections) connection.sever();
   }
 
+  /** Whether something keeps this instance from hibernating. Cloudflare bills that time. */
+  get busy(): boolean {
+    const { now } = this.platform.scheduler;
+    const awaitsAnswer = [...this.outgoing].some(({ sentAt }) => now - sentAt < OUTGOING_MS);
+    return awaitsAnswer || this.timers.size + this.connections.size + this.#pending.length > 0;
+  }
+
   #hibernate(): void {
     if (this.stopped) return;
     const { scheduler } = this.platform;
-    const busy = this.timers.size || this.connections.size || this.#pending.length;
-    const due = (busy ? scheduler.now : this.#activeAt) + HIBERNATE_MS;
+    const due = (this.busy ? scheduler.now : this.#activeAt) + HIBERNATE_MS;
     if (due <= scheduler.now) this.stop();
     else scheduler.at(due, () => this.#hibernate());
   }

@@ -96,15 +96,24 @@ export class Platform {
     });
   }
 
-  /** Sends a request from the running actor to an object. */
-  fetch(object: SimulatedObject, request: Message): Promise<Message> {
+  /** Sends a request from the running actor to an object. A canceled one may still arrive. */
+  fetch(
+    object: SimulatedObject,
+    request: Message,
+    signal?: AbortSignal | null,
+  ): Promise<Message> {
+    if (signal?.aborted) return Promise.reject(signal.reason);
     const { scheduler, network } = this;
     const { actor } = scheduler;
     const from = actor.host.name;
     this.stats.requests++;
     object.requests++;
     return new Promise((resolve, reject) => {
+      const pending = { sentAt: scheduler.now };
+      actor.outgoing.add(pending);
+      signal?.addEventListener("abort", () => settle(signal.reason));
       const settle = (result: Message | Error) => {
+        if (!actor.outgoing.delete(pending)) return;
         const resume = () => (result instanceof Message ? resolve(result) : reject(result));
         scheduler.after(0, resume, actor);
       };
@@ -119,7 +128,8 @@ export class Platform {
           socket?.sever();
           lose();
         };
-        network.carry(object.name, from, () => (actor.stopped ? drop() : settle(result)), drop);
+        const deliver = () => (actor.stopped || signal?.aborted ? drop() : settle(result));
+        network.carry(object.name, from, deliver, drop);
       };
       const arrive = () => {
         if (object.failure) reply(object.failure);
@@ -150,7 +160,7 @@ export class DurableObjectNamespace {
     if (!object.requests) object.locationHint = options.locationHint;
     return {
       fetch: (url: string, init: RequestInit = {}) =>
-        this.platform.fetch(object, new Message(init.body, { ...init, url })),
+        this.platform.fetch(object, new Message(init.body, { ...init, url }), init.signal),
     };
   }
 }

@@ -19,6 +19,8 @@ export class Actor {
   readonly timers = new Set<Task>();
   /** The open WebSockets, and the requests that this actor has not answered yet. */
   readonly connections = new Set<{ sever(): void }>();
+  /** The requests that this actor has sent, and that are neither answered nor canceled. */
+  readonly outgoing = new Set<{ sentAt: number }>();
 
   constructor(readonly host: Host) {}
 

@@ -79,9 +79,7 @@ for (const { pace, everyMs, commands } of TABLE)
     for (let ms = 0; ms < commands * everyMs; ms += stepMs) {
       if (ms % everyMs === 0) calls.push(duration(propose()));
       await p.sleep(stepMs);
-      // An object without timers and connections can hibernate, and so is not billed.
-      for (const { instance } of p.objects())
-        if (instance?.timers.size || instance?.connections.size) awakeMs += stepMs;
+      for (const { instance } of p.objects()) if (instance?.busy) awakeMs += stepMs;
     }
 
     const { requests, messages, rows } = p.stats;
@@ -96,3 +94,21 @@ for (const { pace, everyMs, commands } of TABLE)
       `the manual has ${stated.join(", ")} instead of ${calculated.join(", ")}`,
     );
   });
+
+for (const wiped of [false, true])
+  scenario(
+    `a silent replica keeps no ${wiped ? "wiped " : ""}peer in memory`,
+    V1,
+    async (rig, p) => {
+      await rig.group.propose({ op: "time" });
+      await p.sleep(QUIET_MS);
+      p.network.isolate("g/2");
+      if (wiped) rig.object(0).wipe();
+      // A wiped replica has no vote, which leaves no majority.
+      const call = rig.via(0).propose({ op: "time" });
+      await (wiped ? assert.rejects(call) : call);
+      await p.sleep(2 * QUIET_MS);
+      for (const node of [0, 1])
+        assert.ok(!rig.object(node).instance, `replica ${node} is in memory`);
+    },
+  );
