@@ -20,6 +20,8 @@ const (
 	// lookupDelayEnv gives the test binary a name server that answers after this duration. Without
 	// it, a host of these tests can look up no name.
 	lookupDelayEnv = "TEST_LOOKUP_DELAY"
+	// silentNameEnv names a host about which that name server never answers.
+	silentNameEnv = "TEST_SILENT_NAME"
 	// runAsProxyEnv makes the test binary act as an HTTP proxy at this address.
 	runAsProxyEnv = "TEST_AS_PROXY"
 
@@ -31,7 +33,7 @@ const (
 // applyNetworkSettings handles the variables above, in a process that a test has started.
 func applyNetworkSettings() {
 	if delay, err := time.ParseDuration(os.Getenv(lookupDelayEnv)); err == nil {
-		net.DefaultResolver = lookuptest.Resolver(delay)
+		net.DefaultResolver = lookuptest.Resolver(delay, os.Getenv(silentNameEnv))
 	}
 	if address := os.Getenv(runAsProxyEnv); address != "" {
 		fmt.Println("proxy at", address)
@@ -105,6 +107,31 @@ func TestCommandsWaitForSlowLookupsUnlessATimeoutIsSet(t *testing.T) {
 	const hanging = "! timeout 20 env " + lookupDelayEnv + "=1h synod get greeting "
 	for _, flag := range []string{"--dial-timeout 1s", "--command-timeout 1s"} {
 		require.Contains(t, r.inShell(hanging+flag+" 2>&1"), "lookup n1.test: no answer")
+	}
+}
+
+func TestDiagnosisDoesNotWaitForTheNameOfADeadSite(t *testing.T) {
+	r := newNamedCluster(t)
+	r.startNamed(withFastLookups, 1, 2, 3)
+	r.awaitInShell(withFastLookups + "synod status")
+	r.nodes[1].stop()
+	r.awaitInShell(withFastLookups + "synod put greeting hello")
+
+	// A command that waits out the lookup's 30 s is killed before it has printed anything.
+	var commands []string
+	for _, command := range []string{"status", "ctl endpoint health", "ctl endpoint health -w json"} {
+		commands = append(commands, withFastLookups+"synod "+command, withSlowLookups+"synod "+command)
+	}
+	script := "export " + silentNameEnv + "=n1.test\n"
+	for i, command := range commands {
+		script += fmt.Sprintf("timeout 29 %s >out%d 2>&1 &\n", command, i)
+	}
+	r.inShell(script + "wait")
+	for i, command := range commands {
+		out := r.inShell(fmt.Sprint("cat out", i))
+		require.Regexp(t, "lookup n1.test: .*pending", out, command)
+		require.Contains(t, out, "n3.test", command)
+		require.NotRegexp(t, "lookup n[23]", out, command)
 	}
 }
 

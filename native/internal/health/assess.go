@@ -54,6 +54,9 @@ func (c *Cluster) Assess() Assessment {
 			found = found.At(m.Node, c.Leader != 0)
 			if found.Name == NodeDown {
 				found.What += c.explainFailedLookups(m.Node)
+				if m.Unresolved {
+					found.What += "; on this machine, " + m.Error
+				}
 			}
 			if found.Name.kind().Scope != OfCluster {
 				found.Node = found.subject(m.Node)

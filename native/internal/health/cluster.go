@@ -53,12 +53,13 @@ type Member struct {
 	Voter   bool // the newest configuration gives this number a vote
 	Witness bool
 	// OtherDisk is true if the node is running with a disk that does not have that vote.
-	OtherDisk bool
-	Report    *Report // nil if there is none
-	Answered  bool    // the observer has spoken to the node itself
-	Error     string  // why it did not answer, if it was asked
-	Doubt     string  // any other reason not to depend on it
-	Quota     int64   // that of its store; 0 if the observer does not know it
+	OtherDisk  bool
+	Report     *Report // nil if there is none
+	Answered   bool    // the observer has spoken to the node itself
+	Error      string  // why it did not answer, if it was asked
+	Unresolved bool    // Error is a failed or pending lookup of its name
+	Doubt      string  // any other reason not to depend on it
+	Quota      int64   // that of its store; 0 if the observer does not know it
 }
 
 // A Cluster is what one observer has learned about a cluster.

@@ -28,6 +28,7 @@ type Names struct {
 	mu      sync.Mutex
 	running map[string]*query
 	slow    map[string]*query // the last successful lookup of each name, if it was slow
+	longest time.Duration     // see Longest
 
 	ask func(ctx context.Context, host string) ([]string, error) // nil, except in tests
 }
@@ -57,7 +58,7 @@ func (n *Names) Resolve(ctx context.Context, host string) ([]string, error) {
 	case <-ctx.Done():
 		return nil, &net.DNSError{
 			Name:      host,
-			Err:       "no answer from the name server in time",
+			Err:       "no answer from the name server; the lookup is still pending",
 			IsTimeout: true,
 			UnwrapErr: ctx.Err(),
 		}
@@ -72,6 +73,13 @@ func (n *Names) SlowAnswer(host string) []string {
 		return q.addresses
 	}
 	return nil
+}
+
+// Longest returns the duration of the longest successful lookup, or 0 if none was slow.
+func (n *Names) Longest() time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.longest
 }
 
 // start returns the running lookup of a host, and begins one if there is none.
@@ -106,8 +114,9 @@ func (n *Names) run(host string, q *query) {
 	defer n.mu.Unlock()
 	delete(n.running, host)
 	delete(n.slow, host)
-	if q.err == nil && q.endedAt.Sub(began) >= slowAfter {
+	if took := q.endedAt.Sub(began); q.err == nil && took >= slowAfter {
 		n.slow[host] = q
+		n.longest = max(n.longest, took)
 	}
 }
 

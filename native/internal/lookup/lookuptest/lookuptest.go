@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,13 +14,13 @@ import (
 )
 
 // Resolver returns a resolver for which each name in the domain "test" has the address 127.0.0.1,
-// after the given delay. Other names do not exist.
-func Resolver(delay time.Duration) *net.Resolver {
+// after the given delay. Other names do not exist. Queries for the silent names get no answer.
+func Resolver(delay time.Duration, silent ...string) *net.Resolver {
 	return &net.Resolver{
 		PreferGo: true,
 		Dial: func(context.Context, string, string) (net.Conn, error) {
 			client, server := net.Pipe()
-			go answer(server, delay)
+			go answer(server, delay, silent)
 			return patientConn{client}, nil
 		},
 	}
@@ -31,7 +32,7 @@ type patientConn struct{ net.Conn }
 func (patientConn) SetDeadline(time.Time) error { return nil }
 
 // answer serves one query, in the format of DNS over TCP.
-func answer(conn net.Conn, delay time.Duration) {
+func answer(conn net.Conn, delay time.Duration, silent []string) {
 	defer conn.Close()
 	var size uint16
 	if binary.Read(conn, binary.BigEndian, &size) != nil {
@@ -46,6 +47,8 @@ func answer(conn net.Conn, delay time.Duration) {
 	m.Response = true
 	m.Authoritative = true
 	switch q := m.Questions[0]; {
+	case slices.Contains(silent, strings.TrimSuffix(q.Name.String(), ".")):
+		_, _ = io.Copy(io.Discard, conn)
 	case !strings.HasSuffix(q.Name.String(), ".test."):
 		m.RCode = dnsmessage.RCodeNameError
 	case q.Type == dnsmessage.TypeA:

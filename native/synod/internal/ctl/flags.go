@@ -176,7 +176,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 
 	list, asksEach := cluster.Endpoints.List, c.Parent().Name() == "endpoint"
 	if asksEach && f.format != "simple" {
-		awaitLookups(c, &cluster)
+		reportLookups(c, cluster.AwaitLookupsBriefly(c.Context()))
 		return list, nil // a script expects an entry for each endpoint, even if all are down
 	}
 
@@ -194,8 +194,11 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	case c.Parent().Name() == "auth" && c.Name() == "enable" &&
 		wouldLockOut(c.Context(), &cluster, node.Endpoint):
 		return nil, &cli.Exit{Code: cobrautl.ExitError, Err: errLockout}
-	case asksEach || c.Name() == "defrag":
-		awaitLookups(c, &cluster)
+	case asksEach:
+		reportLookups(c, cluster.AwaitLookupsBriefly(c.Context()))
+		return list, nil
+	case c.Name() == "defrag": // unlike a diagnosis, it must reach every node
+		reportLookups(c, cluster.AwaitLookups(c.Context()))
 		return list, nil
 	case c.Parent().Name() == "snapshot": // it refuses a list
 		return []string{node.Endpoint}, nil
@@ -225,19 +228,11 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	return list, nil
 }
 
-// awaitLookups looks up the names of all endpoints, for a command that asks each of them. It prints
-// any failure, for which etcd's client would only report an exceeded deadline.
-func awaitLookups(c *cobra.Command, cluster *remote.Flags) {
-	failures := make([]error, len(cluster.Endpoints.List))
-	var all sync.WaitGroup
-	for i, endpoint := range cluster.Endpoints.List {
-		all.Go(func() { failures[i] = cluster.AwaitLookup(c.Context(), endpoint) })
-	}
-	all.Wait()
+// reportLookups prints failed and pending lookups, for which etcd's client would only report an
+// exceeded deadline.
+func reportLookups(c *cobra.Command, failures []error) {
 	for _, err := range failures {
-		if err != nil {
-			fmt.Fprintln(c.ErrOrStderr(), "synod:", err)
-		}
+		fmt.Fprintln(c.ErrOrStderr(), "synod:", err)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/synodlab/synod/native/internal/lookup"
@@ -56,6 +58,45 @@ func (f *Flags) AwaitLookup(ctx context.Context, endpoint string) error {
 	defer cancel()
 	_, err := names.Resolve(ctx, hostToLookUp(endpoint))
 	return err
+}
+
+// awaitOtherLookup is like AwaitLookup once some node has answered. That has shown how long the
+// name servers need, so a name that takes longer by more than limit is probably down with its site.
+func (f *Flags) awaitOtherLookup(ctx context.Context, endpoint string, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, names.Longest()+limit)
+	defer cancel()
+	return f.AwaitLookup(ctx, endpoint)
+}
+
+// AwaitLookups calls AwaitLookup for all endpoints at once, and returns the failures.
+func (f *Flags) AwaitLookups(ctx context.Context) []error {
+	failures := make([]error, len(f.Endpoints.List))
+	var all sync.WaitGroup
+	for i, endpoint := range f.Endpoints.List {
+		all.Go(func() { failures[i] = f.AwaitLookup(ctx, endpoint) })
+	}
+	all.Wait()
+	return slices.DeleteFunc(failures, func(err error) bool { return err == nil })
+}
+
+// AwaitLookupsBriefly is like AwaitLookups, but once a node answers, it waits only as long again as
+// the successful lookups have taken.
+func (f *Flags) AwaitLookupsBriefly(ctx context.Context) []error {
+	ctx, giveUp := context.WithCancel(ctx)
+	var search sync.WaitGroup
+	defer search.Wait() // etcdctl must not replace gRPC's logger during a probe
+	defer giveUp()
+	search.Go(func() {
+		select {
+		case <-ctx.Done():
+			return // usually all names are known at once, and no node has to be asked
+		case <-time.After(probeGrace):
+		}
+		if node, _ := f.FindNode(ctx, DialTimeout, RequestTimeout); node.Reach > ReachedNothing {
+			time.AfterFunc(names.Longest(), giveUp)
+		}
+	})
+	return f.AwaitLookups(ctx)
 }
 
 // SlowAnswer returns the IP addresses of a host if AwaitLookup has just found them, but slowly.

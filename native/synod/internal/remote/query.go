@@ -61,11 +61,11 @@ func SendMemberRequest(ctx context.Context, t *Flags, endpoint string,
 	return answer, nil
 }
 
-// QueryNode asks one node for its member list and its own state. The limit begins after the lookup
-// of its name.
+// QueryNode asks one node for its member list and its own state, after FindNode has found some
+// node. The limit applies to the lookup of its name, and then again to the request.
 func (f *Flags) QueryNode(ctx context.Context, address string,
 	limit time.Duration) (*adminapi.MemberAnswer, error) {
-	if err := f.AwaitLookup(ctx, address); err != nil {
+	if err := f.awaitOtherLookup(ctx, address, limit); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit+f.ProxyAllowance(address))
@@ -130,6 +130,9 @@ var wrongHostPattern = regexp.MustCompile(
 
 // explainMemberError returns the error to report for a node's advertised address.
 func explainMemberError(address string, cause error) error {
+	if errors.As(cause, new(*net.DNSError)) {
+		return cause // the status reports it even for a node that is down
+	}
 	err := errors.New(ErrorWithHint(cause))
 	host := cli.HostOf(address)
 	// A node that listens on all addresses may advertise 0.0.0.0, which no client uses.

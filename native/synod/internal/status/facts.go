@@ -1,7 +1,9 @@
 package status
 
 import (
+	"errors"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 
@@ -37,6 +39,7 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 			m.Report = s.relayedReport(m.Node)
 			if s.Errs[line.Node] != nil {
 				m.Error = s.Errs[line.Node].Error()
+				m.Unresolved = errors.As(s.Errs[line.Node], new(*net.DNSError))
 			} else {
 				m.Doubt = "was not asked"
 			}
