@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -200,10 +201,10 @@ func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 	if _, err := os.Lstat(path + certFileSuffix); err == nil {
 		return fmt.Errorf("%s %w", path+certFileSuffix, ErrExists)
 	}
-	if err := createPEMFile(path+keyFileSuffix, "PRIVATE KEY", secret, 0o600); err != nil {
+	if err := createPEMFile(path+keyFileSuffix, "PRIVATE KEY", 0o600, secret); err != nil {
 		return err
 	}
-	if err := createPEMFile(path+certFileSuffix, certPEMType, cert, 0o644); err != nil {
+	if err := createPEMFile(path+certFileSuffix, certPEMType, 0o644, cert); err != nil {
 		return errors.Join(err, os.Remove(path+keyFileSuffix))
 	}
 	return nil
@@ -222,6 +223,9 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 		parent = template
 		signer = own
 	}
+	if now.After(parent.NotAfter) {
+		return nil, fmt.Errorf("%w; %s", expiredCAError(parent), ExpiredCARemedy)
+	}
 	if parent != template && template.NotAfter.After(parent.NotAfter) {
 		return nil, fmt.Errorf(
 			"the CA expires on %s, before the certificate would: choose fewer days, or create a new CA",
@@ -236,7 +240,7 @@ func Lifetime(cert *x509.Certificate) time.Duration {
 }
 
 // createPEMFile writes a PEM file, and fails if the file already exists.
-func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
+func createPEMFile(path, kind string, mode os.FileMode, blocks ...[]byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, os.ErrExist) {
 		return fmt.Errorf("%s %w", path, ErrExists)
@@ -244,7 +248,10 @@ func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(pem.Encode(f, &pem.Block{Type: kind, Bytes: data}), f.Sync(), f.Close())
+	for _, data := range blocks {
+		err = errors.Join(err, pem.Encode(f, &pem.Block{Type: kind, Bytes: data}))
+	}
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // Renew replaces a certificate issued by this CA with one that has the same public key and names
@@ -264,6 +271,9 @@ func (a *Authority) Move(path, from, to string, lifetime time.Duration) error {
 	})
 }
 
+var errHoldsKey = errors.New(
+	"it also holds a private key, which a renewal would overwrite; renew a file with only the certificate")
+
 func (a *Authority) reissue(path string, lifetime time.Duration,
 	change func(template *x509.Certificate)) error {
 	unlock, err := a.lock()
@@ -275,9 +285,12 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 		return err
 	}
 
-	old, err := Read(path)
+	old, err := readChain(path)
 	if err != nil {
 		return err
+	}
+	if text, _ := os.ReadFile(path); bytes.Contains(normalizePEM(text), []byte("PRIVATE KEY-----")) {
+		return fmt.Errorf("%s: %w", path, errHoldsKey)
 	}
 	if old[0].IsCA {
 		return fmt.Errorf(
@@ -313,37 +326,45 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 }
 
 // replacePEMFile replaces a PEM file atomically, because a node may read it at any time.
-func replacePEMFile(path, kind string, data []byte) error {
+func replacePEMFile(path, kind string, blocks ...[]byte) error {
 	next := path + ".new"
-	if err := createPEMFile(next, kind, data, 0o644); err != nil {
+	if err := createPEMFile(next, kind, 0o644, blocks...); err != nil {
 		return err
 	}
 	return os.Rename(next, path)
 }
 
-// Read returns the certificates in a PEM file. It returns an error if there are none.
-func Read(path string) (all []*x509.Certificate, err error) {
+// Read returns the certificates in a PEM file. It returns an error if there are none. If the file
+// is damaged, it returns the intact ones with the error.
+func Read(path string) ([]*x509.Certificate, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	for text = normalizePEM(text); ; {
-		var block *pem.Block
-		block, text = pem.Decode(text)
-		if block == nil {
-			break
-		}
-		if block.Type != certPEMType {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-		all = append(all, cert)
+	all, err := parseCertificates(text)
+	if err != nil {
+		return all, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s contains no PEM certificate", path)
 	}
 	return all, nil
+}
+
+var errSeveralHolders = errors.New(
+	"it has certificates for several keys; put each into a file of its own")
+
+// readChain is like Read, for a caller that acts only on the first certificate. It refuses a file
+// in which that would pass over another node or client.
+func readChain(path string) ([]*x509.Certificate, error) {
+	chain, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range chain[1:] {
+		if !c.IsCA && !bytes.Equal(c.RawSubjectPublicKeyInfo, chain[0].RawSubjectPublicKeyInfo) {
+			return nil, fmt.Errorf("%s: %w", path, errSeveralHolders)
+		}
+	}
+	return chain, nil
 }

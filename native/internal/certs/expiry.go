@@ -3,6 +3,7 @@ package certs
 import (
 	"bytes"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -137,9 +138,19 @@ func (c *credentials) findExpiry(files *Files) *Expiry {
 // candidates. An old CA that remains in a bundle beside its successor thus causes no warning.
 func firstToExpire(cert *x509.Certificate, candidates []*x509.Certificate,
 	depth int) *x509.Certificate {
+	if issuer := firstIssuerToExpire(cert, candidates, depth); issuer != nil {
+		return earlier(cert, issuer)
+	}
+	return cert
+}
+
+// firstIssuerToExpire is like firstToExpire, but leaves out cert itself. It returns nil if no other
+// candidate has issued cert.
+func firstIssuerToExpire(cert *x509.Certificate, candidates []*x509.Certificate,
+	depth int) *x509.Certificate {
 	if depth == 0 || (bytes.Equal(cert.RawIssuer, cert.RawSubject) &&
 		cert.CheckSignatureFrom(cert) == nil) {
-		return cert
+		return nil
 	}
 	var ends []*x509.Certificate
 	for _, c := range candidates {
@@ -148,9 +159,33 @@ func firstToExpire(cert *x509.Certificate, candidates []*x509.Certificate,
 		}
 	}
 	if len(ends) == 0 {
-		return cert
+		return nil
 	}
-	return earlier(cert, slices.MaxFunc(ends, compareExpiry))
+	return slices.MaxFunc(ends, compareExpiry)
+}
+
+// ErrCAExpired reports that a root or intermediate CA has expired.
+var ErrCAExpired = errors.New("the CA has expired")
+
+// ExpiredCARemedy says what to do about ErrCAExpired.
+const ExpiredCARemedy = `renewing the certificates that it has issued does not help; unless a clock is wrong, follow "Replacing the CA" in the manual`
+
+func expiredCAError(ca *x509.Certificate) error {
+	return fmt.Errorf("%w: %q was valid until %s", ErrCAExpired, ca.Subject.CommonName,
+		formatTime(ca.NotAfter))
+}
+
+// CheckIssuers returns ErrCAExpired if the first certificate of a chain depends on an expired CA,
+// either in the chain or in a CA file.
+func CheckIssuers(chain []*x509.Certificate, caFile string) error {
+	cas, _ := Read(caFile) // without the file, only the intermediates are checked
+	// The other end may have sent the chain, and the search tries every path through it.
+	intermediates := chain[1:min(len(chain), maxChainLength)]
+	ca := firstIssuerToExpire(chain[0], slices.Concat(intermediates, cas), maxChainLength)
+	if ca != nil && time.Now().After(ca.NotAfter) {
+		return expiredCAError(ca)
+	}
+	return nil
 }
 
 func compareExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }

@@ -13,7 +13,8 @@
 // A running node refuses a changed file that has one of these faults, unless the previous file has
 // it too:
 //
-//   - Any file: It is missing or cannot be parsed.
+//   - Any file: It is missing or cannot be parsed. Except for a key, that includes a damaged PEM
+//     block or DER beside intact blocks.
 //   - Certificate: It does not match the key, is outside its validity period, or is revoked. It
 //     belongs to another node, lacks an advertised host or all previous names, or is not valid for
 //     servers.
@@ -78,7 +79,8 @@ type Keeper struct {
 
 // credentials holds the parsed certificates and revocation lists that a handshake needs.
 type credentials struct {
-	cert *tls.Certificate // nil for a client that has none
+	cert          *tls.Certificate // nil for a client that has none
+	hasWholeChain bool             // no part of its file was damaged
 	caBundle
 	revocationList *revocationList // nil if there is no revocation list
 }

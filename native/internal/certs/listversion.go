@@ -70,8 +70,7 @@ func KeepsRevocations(nextFile, oldFile string) bool {
 
 // readRevocations returns nil if the file is unusable.
 func readRevocations(path string) *revocationList {
-	text, _ := os.ReadFile(path)
-	list, _ := parseRevocations(text)
+	list, _ := loadRevocations(path)
 	return list
 }
 

@@ -2,16 +2,15 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -112,6 +111,7 @@ func (l *loader) load(files fileSet) error {
 		k.credentials = &next[i]
 		k.expiry.Store(next[i].findExpiry(&k.use.Files))
 	}
+	l.warnOfDamage(files)
 	l.files = files
 	l.loadedAt = time.Now()
 
@@ -120,6 +120,22 @@ func (l *loader) load(files fileSet) error {
 		defer func() { seen[err.Error()] = true }()
 		return seen[err.Error()]
 	})...)
+}
+
+// warnOfDamage reports each new certificate or CA file that can be read only in part. Unlike a lost
+// revocation, a lost certificate admits nobody, so it does not keep a node from starting.
+func (l *loader) warnOfDamage(files fileSet) {
+	var names []string
+	for _, k := range l.keepers {
+		names = append(names, k.use.Files.Cert, k.use.Files.CA)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		_, damage := parseCertificates(files[name].data)
+		if damage != nil && !files[name].equal(l.files[name]) {
+			l.log.Warn("a part of a certificate file cannot be read", "file", name, "why", damage)
+		}
+	}
 }
 
 // takeBackWrongFile finds a certificate or CA file in next that a Keeper refuses, restores its
@@ -140,6 +156,7 @@ func (l *loader) takeBackWrongFile(next []credentials) error {
 			old := other.credentials
 			if certErr != nil && sameChain(next[j].cert, refused.cert) {
 				next[j].cert = old.cert
+				next[j].hasWholeChain = old.hasWholeChain
 			}
 			if caErr != nil && next[j].sameCAs(&refused) {
 				next[j].caBundle = old.caBundle
@@ -171,12 +188,17 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 
 	parse(f.Cert, func(chain []byte) error {
 		key := files[f.Key]
+		_, damage := parseCertificates(chain)
 		cert, err := tls.X509KeyPair(normalizePEM(chain), normalizePEM(key.data))
 		switch {
 		case key.err != nil:
 			return key.err
+		// At the start, the intact part is used, because the other ends may need no more.
+		case damage != nil && (err != nil || m.hasWholeChain):
+			return damage
 		case err == nil:
 			m.cert = &cert
+			m.hasWholeChain = damage == nil
 			return nil
 		case bytes.Contains(key.data, []byte("ENCRYPTED")):
 			err = errors.New(
@@ -219,19 +241,14 @@ func (b *caBundle) sameCAs(other *credentials) bool { return b.trustedCAs.Equal(
 // parse replaces b, unless it returns an error.
 func (b *caBundle) parse(file []byte) error {
 	next := caBundle{trustedCAs: x509.NewCertPool()}
-	text := normalizePEM(file)
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil &&
-			block.Type == certPEMType && len(block.Headers) == 0 {
-			next.trustedCAs.AddCert(cert)
-			next.caCerts = append(next.caCerts, cert)
-		}
+	next.caCerts, next.caDefect = parseCertificates(file)
+	for _, cert := range next.caCerts {
+		next.trustedCAs.AddCert(cert)
 	}
 	switch {
 	case len(next.caCerts) == 0:
-		return errors.New("it contains no PEM certificate")
-	case len(next.caCerts) < bytes.Count(text, []byte("-----BEGIN "+certPEMType+"-")):
-		next.caDefect = errors.New("one of its certificates is damaged or incomplete")
+		return cmp.Or(next.caDefect, errors.New("it contains no PEM certificate"))
+	case next.caDefect != nil:
 	case !slices.ContainsFunc(next.caCerts, func(c *x509.Certificate) bool {
 		return (c.IsCA || c.Version < 3) && certValidAt(c, time.Now()) // version 1 has no CA flag
 	}):
@@ -269,14 +286,3 @@ func sameChain(a, b *tls.Certificate) bool {
 	return a == b ||
 		(a != nil && b != nil && slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal))
 }
-
-// normalizePEM repairs changes by editors and `cat` that would hide a block from the PEM decoder,
-// such as other line endings or a missing newline. PEM is ASCII, so dropping all other bytes
-// removes byte order marks and decodes UTF-16.
-func normalizePEM(text []byte) []byte {
-	text = slices.DeleteFunc(slices.Clone(text), func(b byte) bool { return b == 0 || b >= 0x80 })
-	return []byte(pemNewlineReplacer.Replace(string(text)))
-}
-
-var pemNewlineReplacer = strings.NewReplacer("\r\n", "\n", "\r", "\n",
-	"-----BEGIN ", "\n-----BEGIN ", "-----END ", "\n-----END ")

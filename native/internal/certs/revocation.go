@@ -8,8 +8,10 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/big"
+	"os"
 	"slices"
 )
 
@@ -21,6 +23,7 @@ var errRevoked = errors.New("its certificate has been revoked")
 // file, so, as in etcd, its signature and dates are not checked.
 type revocationList struct {
 	fileContents []byte
+	encoded      [][]byte // each list of the file, in DER
 	lists        []*pkix.CertificateList
 	serials      map[certID]bool
 }
@@ -28,38 +31,76 @@ type revocationList struct {
 // certID identifies a certificate.
 type certID struct{ issuer, serial string }
 
-// parseRevocations reads one list in DER, or any number of them in PEM.
+// ErrNoList reports a file in which nothing looks like a revocation list.
+var ErrNoList = errors.New(
+	"not a certificate revocation list in PEM format, or a single one in DER; `synod cert revoke` writes one")
+
+// parseRevocations reads one list in DER, or any number of them in PEM. It refuses a file that it
+// can read only in part, because the rest may revoke a certificate.
 func parseRevocations(file []byte) (*revocationList, error) {
-	var lists [][]byte
-	text := normalizePEM(file)
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == crlPEMType {
-			lists = append(lists, block.Bytes)
-		}
-	}
-	if lists == nil {
-		lists = [][]byte{file}
-	}
 	r := &revocationList{fileContents: file, serials: map[certID]bool{}}
-	for _, der := range lists {
-		list, err := x509.ParseDERCRL(der)
-		if err != nil {
-			return nil, errors.New(
-				"not a certificate revocation list in PEM or DER format; `synod cert revoke` writes one")
+	blocks, err := decodePEM(file)
+	if err != nil {
+		return nil, err
+	}
+	if len(blocks) == 0 {
+		blocks = []*pem.Block{{Bytes: file}}
+	}
+
+	for i, block := range blocks {
+		list, err := x509.ParseDERCRL(block.Bytes)
+		switch {
+		case err == nil: // a list counts under any label
+			r.add(list)
+			r.encoded = append(r.encoded, block.Bytes)
+		case block.Type == crlPEMType:
+			return nil, damagedBlock(i + 1)
 		}
-		r.add(list)
+	}
+	if len(r.lists) == 0 {
+		return nil, ErrNoList
 	}
 	return r, nil
 }
 
+// loadRevocations reads and parses a file.
+func loadRevocations(path string) (*revocationList, error) {
+	file, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	r, err := parseRevocations(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return r, nil
+}
+
+// ListIssuers returns the name of the CA of each revocation list in a file, or the reason why a
+// node would refuse the file.
+func ListIssuers(path string) (names []string, err error) {
+	r, err := loadRevocations(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, list := range r.lists {
+		names = append(names, issuerOf(list))
+	}
+	return names, nil
+}
+
 func (r *revocationList) add(list *pkix.CertificateList) {
 	r.lists = append(r.lists, list)
-	var issuer pkix.Name
-	issuer.FillFromRDNSequence(&list.TBSCertList.Issuer)
-	name := issuer.String()
+	name := issuerOf(list)
 	for _, entry := range list.TBSCertList.RevokedCertificates {
 		r.serials[certID{name, entry.SerialNumber.String()}] = true
 	}
+}
+
+func issuerOf(list *pkix.CertificateList) string {
+	var issuer pkix.Name
+	issuer.FillFromRDNSequence(&list.TBSCertList.Issuer)
+	return issuer.String()
 }
 
 // succeed prepares r to replace old. Only a CA's own list can withdraw its revocations, so r

@@ -77,7 +77,7 @@ func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 		require.NoError(t, atServer)
 	}
 	_, err = p.Revoke(nil)
-	require.ErrorContains(t, err, "not a revocation list", "revocations must not be forgotten")
+	require.ErrorIs(t, err, ErrNoList, "revocations must not be forgotten")
 	_, err = newTestCA(t).Revoke([]string{p.path("b.crt")})
 	require.ErrorContains(t, err, "was not issued by")
 }

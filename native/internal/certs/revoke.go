@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
@@ -39,24 +38,21 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 	}
 	defer unlock()
 
-	list, err := a.readCRL()
+	list, foreign, err := a.readCRL()
 	if err != nil {
 		return "", err
 	}
 	for _, other := range copies {
-		for _, entry := range other.RevokedCertificateEntries {
-			if !isListed(list, entry.SerialNumber) {
-				list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, entry)
-			}
-		}
-		if other.Number != nil && other.Number.Cmp(list.Number) > 0 {
-			list.Number = other.Number
-		}
+		mergeList(list, other)
 	}
 
 	now := time.Now()
+	// Package x509 would refuse the dates of the new list, without saying where they come from.
+	if now.Add(-clockSkewAllowance).After(a.cert.NotAfter) {
+		return "", fmt.Errorf("%w; %s", expiredCAError(a.cert), ExpiredCARemedy)
+	}
 	for _, path := range paths {
-		chain, err := Read(path)
+		chain, err := readChain(path)
 		if err != nil {
 			return "", err
 		}
@@ -87,16 +83,34 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 	}
 
 	file := filepath.Join(a.dir, crlFileName)
-	return file, replacePEMFile(file, crlPEMType, der)
+	return file, replacePEMFile(file, crlPEMType, append([][]byte{der}, foreign...)...)
 }
 
-// ListsIn returns the revocation lists in a PEM file that this CA has signed. An unusable file has
+// mergeList adds the entries of other to list, and keeps the higher of their numbers.
+func mergeList(list, other *x509.RevocationList) {
+	listed := map[string]bool{}
+	for _, entry := range list.RevokedCertificateEntries {
+		listed[entry.SerialNumber.String()] = true
+	}
+	for _, entry := range other.RevokedCertificateEntries {
+		if !listed[entry.SerialNumber.String()] {
+			list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, entry)
+		}
+	}
+	if other.Number != nil && other.Number.Cmp(list.Number) > 0 {
+		list.Number = other.Number
+	}
+}
+
+// ListsIn returns the revocation lists in a file that this CA has signed. An unusable file has
 // none.
 func (a *Authority) ListsIn(path string) (lists []*x509.RevocationList) {
-	text, _ := os.ReadFile(path)
-	text = normalizePEM(text)
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		list, err := x509.ParseRevocationList(block.Bytes)
+	file := readRevocations(path)
+	if file == nil {
+		return nil
+	}
+	for _, der := range file.encoded {
+		list, err := x509.ParseRevocationList(der)
 		if err == nil && list.CheckSignatureFrom(a.cert) == nil {
 			lists = append(lists, list)
 		}
@@ -113,7 +127,7 @@ type Successor struct {
 // Successors returns the current certificates that Revoke would newly revoke, although they are not
 // among the given ones.
 func (a *Authority) Successors(paths []string) (all []Successor, err error) {
-	list, err := a.readCRL()
+	list, _, err := a.readCRL()
 	if err != nil {
 		return nil, err
 	}
@@ -256,7 +270,7 @@ var ErrKeyRevoked = errors.New(
 
 // checkNotRevoked returns an error if any known certificate for the key of cert is revoked.
 func (a *Authority) checkNotRevoked(cert *x509.Certificate) error {
-	list, err := a.readCRL()
+	list, _, err := a.readCRL()
 	if err != nil {
 		return err
 	}
@@ -272,22 +286,35 @@ func isListed(list *x509.RevocationList, serial *big.Int) bool {
 		func(e x509.RevocationListEntry) bool { return e.SerialNumber.Cmp(serial) == 0 })
 }
 
-// readCRL returns the list that Revoke has written, or an empty one.
-func (a *Authority) readCRL() (*x509.RevocationList, error) {
-	file := filepath.Join(a.dir, crlFileName)
-	text, err := os.ReadFile(file)
+// readCRL returns the CA's revocations as one list, which may be empty. An operator may have joined
+// several lists in its file, so it also returns those that other CAs have signed, in DER.
+func (a *Authority) readCRL() (own *x509.RevocationList, foreign [][]byte, err error) {
+	own = &x509.RevocationList{Number: new(big.Int)}
+	path := filepath.Join(a.dir, crlFileName)
+	file, err := loadRevocations(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return &x509.RevocationList{Number: new(big.Int)}, nil
+		return own, nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if block, _ := pem.Decode(normalizePEM(text)); block != nil {
-		if list, err := x509.ParseRevocationList(block.Bytes); err == nil && list.Number != nil {
-			return list, nil
+
+	for i, der := range file.encoded {
+		// Nodes go by the issuer's name, so such a list applies even if another key has signed it.
+		hasOwnName := issuerOf(file.lists[i]) == a.cert.Subject.String()
+		list, err := x509.ParseRevocationList(der)
+		if hasOwnName && err != nil {
+			return nil, nil, fmt.Errorf("%s has a list that `synod cert revoke` cannot extend: %w",
+				path, err)
+		}
+		if hasOwnName {
+			mergeList(own, list)
+		}
+		if !hasOwnName || list.CheckSignatureFrom(a.cert) != nil {
+			foreign = append(foreign, der)
 		}
 	}
-	return nil, fmt.Errorf("%s is not a revocation list written by `synod cert revoke`", file)
+	return own, foreign, nil
 }
 
 // lock makes renewals and revocations take turns. Simultaneous ones could lose a revocation.

@@ -32,7 +32,7 @@ func (p testCA) readCert(name string) *x509.Certificate {
 
 // lists reports whether a program that compares only serial numbers would refuse a certificate.
 func (p testCA) lists(name string) bool {
-	list, err := p.readCRL()
+	list, _, err := p.readCRL()
 	require.NoError(p.t, err)
 	return isListed(list, p.readCert(name).SerialNumber)
 }

@@ -257,7 +257,7 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return err
+		return f.connection.ExplainDistrust(err)
 	}
 	defer response.Body.Close()
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3/command"
+	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -157,11 +158,15 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 	if run := c.Run; run != nil {
 		c.Run, c.RunE = nil, func(c *cobra.Command, args []string) error {
 			detached, err := f.detach(c)
-			if err == nil {
-				warnOfIgnoredArguments(c, args)
-				run(detached, args) // it exits the process if it fails
+			if err != nil {
+				return err
 			}
-			return err
+			if err := f.checkNewPassword(c, args); err != nil {
+				return &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
+			}
+			warnOfIgnoredArguments(c, args)
+			run(detached, args) // it exits the process if it fails
+			return nil
 		}
 		return
 	}

@@ -104,7 +104,7 @@ func (f *Flags) connectAndNotify(attempt context.Context, endpoint string,
 
 	var transport credentials.TransportCredentials = plaintextTransport{insecure.NewCredentials()}
 	if config != nil {
-		transport = credentials.NewTLS(config)
+		transport = explainingTransport{credentials.NewTLS(config), f}
 	}
 	transport = notifyingTransport{transport, accepted}
 
@@ -147,8 +147,11 @@ func (f *Flags) ExplainRefusal(cause error) error {
 	chain, err := certs.Read(file)
 	refused := strings.Contains(text, "remote error: tls") ||
 		strings.HasSuffix(text, ConnectionClosedHint)
-	if err != nil || !refused {
+	if len(chain) == 0 || !refused {
 		return nil
+	}
+	if err != nil { // the node may have missed an intermediate certificate
+		return fmt.Errorf("%s\n%w", text, err)
 	}
 	for _, beside := range []string{file, f.CertFiles.CA} {
 		list := filepath.Join(filepath.Dir(beside), cli.FolderRevocations)
@@ -159,9 +162,43 @@ func (f *Flags) ExplainRefusal(cause error) error {
 		}
 	}
 	if e, now := certs.ExpiryOf(chain[0], file), time.Now(); now.After(e.End) {
+		// An expired CA cannot renew the certificate.
+		if err := certs.CheckIssuers(chain, f.CertFiles.CA); err != nil {
+			return fmt.Errorf("%s: %w; %s", file, err, certs.ExpiredCARemedy)
+		}
 		return fmt.Errorf("%s; %s", e.Describe(now), renewHint)
 	}
 	return nil
+}
+
+// ExplainDistrust names the cause if a node's certificate has failed verification through the fault
+// of its CA or of --cacert. It returns any other error unchanged.
+func (f *Flags) ExplainDistrust(cause error) error {
+	failed, ok := errors.AsType[*tls.CertificateVerificationError](cause)
+	if !ok {
+		return cause
+	}
+	// Package x509 does not say which certificate has expired, and stops at the first one.
+	if err := certs.CheckIssuers(failed.UnverifiedCertificates, f.CertFiles.CA); err != nil {
+		return err
+	}
+	if intact, damage := certs.Read(f.CertFiles.CA); len(intact) > 0 && damage != nil {
+		return fmt.Errorf("%w; %w", cause, damage)
+	}
+	return cause
+}
+
+// explainingTransport calls ExplainDistrust, before gRPC reduces an error to its text.
+type explainingTransport struct {
+	credentials.TransportCredentials
+	flags *Flags
+}
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (t explainingTransport) ClientHandshake(ctx context.Context, authority string,
+	conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	secure, info, err := t.TransportCredentials.ClientHandshake(ctx, authority, conn)
+	return secure, info, t.flags.ExplainDistrust(err)
 }
 
 // errorHints map parts of gRPC's error texts to advice about the flag that probably caused the
@@ -185,7 +222,11 @@ var errorHints = []struct{ text, hint string }{
 		"a backup requires the root role",
 		"as an administrator, run `synod ctl user add NAME --no-password` if the user is new, and `synod ctl user grant-role NAME root`; without --user, NAME is the name in the certificate, which `synod cert show FILE` prints",
 	},
-	{"tls: expired certificate", "the node finds that your certificate has expired; " + renewHint},
+	{certs.ErrCAExpired.Error(), certs.ExpiredCARemedy},
+	{
+		"tls: expired certificate",
+		"the node finds that your certificate or its CA has expired, and its log says which; for your certificate, " + renewHint,
+	},
 	{
 		"certificate has expired",
 		"the node's certificate has expired, or a clock is wrong; " +

@@ -107,7 +107,8 @@ it into the CA's list.`,
 		f.newSubcommand("revoke [FILE...]",
 			"Revoke certificates and all others for the same keys, or create an empty list",
 			cobra.ArbitraryArgs, f.revoke),
-		f.newSubcommand("show FILE...", "Show the subject, issuer and expiry date of certificates",
+		f.newSubcommand("show FILE...",
+			"Show the subject, issuer and expiry date of certificates, or check a revocation list",
 			cobra.MinimumNArgs(1), showCertFiles))
 	return c
 }
@@ -283,11 +284,14 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 	var args []string
 	var copies []*x509.RevocationList
 	for _, path := range files {
+		if _, err := certs.ListIssuers(path); err != nil && !errors.Is(err, certs.ErrNoList) {
+			return fmt.Errorf("%w\nnothing was revoked", err)
+		}
 		lists := a.ListsIn(path)
 		if _, err := certs.Read(path); err != nil && len(lists) > 0 {
 			copies = append(copies, lists...)
 		} else if err != nil && len(certs.ReadListVersions(path)) > 0 {
-			return fmt.Errorf("%s has no PEM list from the CA in %s; nothing was revoked", path,
+			return fmt.Errorf("%s has no list from the CA in %s; nothing was revoked", path,
 				f.dir)
 		} else {
 			args = append(args, path)
@@ -345,12 +349,21 @@ key itself. Older nodes accept such a copy until it expires, unless you revoke t
 
 func showCertFiles(out io.Writer, args []string) error {
 	for _, path := range args {
-		all, err := certs.Read(path)
-		if err != nil {
-			return err
-		}
+		all, certErr := certs.Read(path)
 		for _, cert := range all {
 			showCertificate(out, path, cert)
+		}
+
+		issuers, listErr := certs.ListIssuers(path)
+		for _, issuer := range issuers {
+			fmt.Fprintf(out, "%s: revocation list\n  from    %s\n", printable(path), printable(issuer))
+		}
+
+		switch hasNoList := errors.Is(listErr, certs.ErrNoList); {
+		case listErr != nil && !hasNoList:
+			return listErr
+		case certErr != nil && (hasNoList || len(all) > 0):
+			return certErr
 		}
 	}
 	return nil

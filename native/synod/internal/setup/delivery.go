@@ -123,8 +123,11 @@ func (s *site) obstacleToList(ca *certs.Authority, m member, dir string) string 
 	if !belongsTo(ca, m, dir) {
 		return "its certificate is unreadable, or comes from another CA"
 	}
+	if _, err := certs.ListIssuers(listIn(dir)); err != nil && exists(listIn(dir)) {
+		return fmt.Sprintf("its list is unreadable, and must be repaired first (%v)", err)
+	}
 	if !certs.KeepsRevocations(listIn(s.admin), listIn(dir)) {
-		return "its list is unreadable, or has revocations that " + listIn(s.admin) + " lacks"
+		return "its list has revocations that " + listIn(s.admin) + " lacks"
 	}
 	return ""
 }

@@ -267,3 +267,18 @@ func TestLaterNodesGetOnlyTheMinimumOfTheirCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestPartlyReadableListIsNeitherShownNorMerged(t *testing.T) {
+	enterNewCluster(t)
+	require.Contains(t, runCert(t, "show admin/revoked.crl"), "revocation list")
+	list := string(testenv.ReadFile(t, "admin/revoked.crl"))
+	const path = "node-1/revoked.crl"
+	require.NoError(t, os.WriteFile(path, []byte(list+list[:100]), 0o600))
+	for _, command := range []string{"show", "revoke"} {
+		c := CertCommand()
+		c.SetArgs([]string{command, path, "--config", "admin"})
+		c.SetOut(io.Discard)
+		require.ErrorContains(t, c.Execute(), "block 2")
+	}
+	require.NotContains(t, changedBy(t, func() { runCert(t, "revoke") }), path)
+}
