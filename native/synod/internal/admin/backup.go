@@ -47,7 +47,8 @@ the node with the highest revision. Endpoints that report different clusters are
 without --allow-stale, a node that a rival cluster has stopped is skipped.
 
 FILE must not exist. It appears only once the whole backup has been verified and is durable. If
-FILE is -, the backup goes to standard output; discard it if the command fails. FILE overrides any
+FILE is -, the backup goes to standard output; discard it if the command fails. A shell's pipe
+hides that failure, and synod_backups_total does not count such a backup. FILE overrides any
 --dir and --keep from the environment or the --config file.
 
 With --dir, the command chooses the name of the file. --keep then deletes older backups once the
@@ -58,7 +59,7 @@ The exit code is 0 if the backup is complete, 1 if it failed or an old backup co
 and 2 if a flag or FILE is invalid.`,
 		Example: `  synod backup backup.db --endpoint 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
   synod backup --dir /mnt/backups --keep 24 --endpoint 127.0.0.1:2379
-  synod backup - --endpoint 127.0.0.1:7001 | gzip > jobs.backup.gz`,
+  restic backup --stdin-filename synod.db --stdin-from-command -- synod backup -`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 || (len(args) == 1 && args[0] == "") {
 				return cli.BadInputf("synod backup takes one argument: the file to write")
@@ -112,7 +113,7 @@ func (f *backupFlags) validate(name string) error {
 
 func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) error {
 	if name == "-" {
-		_, err := f.download(ctx, log, &backupOutput{writer: out})
+		_, err := f.download(ctx, log, &backupOutput{writer: cancelableWriter{ctx, out}})
 		return cli.Failed(err)
 	}
 

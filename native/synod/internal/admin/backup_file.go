@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +47,35 @@ func (o *backupOutput) sync() error {
 		o.err = o.file.Sync()
 	}
 	return o.err
+}
+
+// A cancelableWriter stops waiting for a write when its context ends. A write to a pipe cannot be
+// interrupted, and lasts for as long as the reader stalls.
+type cancelableWriter struct {
+	ctx context.Context
+	out io.Writer
+}
+
+// Write implements io.Writer.
+func (w cancelableWriter) Write(p []byte) (int, error) {
+	var n int
+	done := make(chan error, 1)
+	// Once the context has ended, an earlier write may still be running.
+	if w.ctx.Err() == nil {
+		own := bytes.Clone(p) // the write may outlive this call
+		go func() {
+			var err error
+			n, err = w.out.Write(own)
+			done <- err
+		}()
+	}
+
+	select {
+	case err := <-done:
+		return n, err
+	case <-w.ctx.Done():
+		return 0, fmt.Errorf("%w; the output is incomplete, so discard it", context.Cause(w.ctx))
+	}
 }
 
 var errBackupExists = errors.New("already exists; choose a new name")

@@ -392,3 +392,20 @@ func TestBackupReportsTheSizeOfOtherClustersBackups(t *testing.T) {
 func connectionTo(endpoint string) remote.Flags {
 	return remote.Flags{Endpoints: remote.EndpointList{List: []string{endpoint}}}
 }
+
+func TestBackupToAStalledPipeEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	reader, writer := io.Pipe()
+	defer reader.Close()
+	go func() {
+		_, _ = reader.Read(make([]byte, 1)) // the rest of this write stalls
+		cancel()
+	}()
+
+	c := BackupCommand()
+	c.SilenceUsage = true
+	c.SetOut(writer)
+	c.SetErr(io.Discard)
+	c.SetArgs([]string{"-", "--endpoint", (&fakeStore{revision: 9}).serve(t)})
+	require.ErrorIs(t, c.ExecuteContext(ctx), context.Canceled)
+}
