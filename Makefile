@@ -340,6 +340,7 @@ soak-tests: build systems wasm-core allocations
 	go -C native/bench test -timeout 10m ./raft ./rsm
 	.ci/setup systemd
 	.ci/setup python
+	.ci/setup restic
 	.ci/setup promtool
 	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip '$(heavy)' ./native/synod/...
 	go test -timeout 50m -run '$(heavy)' ./native/synod

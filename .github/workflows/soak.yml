@@ -30,7 +30,8 @@ jobs:
       - uses: ./.github/actions/prepare
         with:
           part: ${{ matrix.target }}
-      - if: matrix.target == 'soak-clients' # It takes kube-apiserver from conda-forge.
+      # These take kube-apiserver and restic from conda-forge.
+      - if: matrix.target == 'soak-clients' || matrix.target == 'soak-tests'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -273,7 +273,7 @@ func (h *hosts) bootDebian(numbers ...int) {
 		h.systemdPIDs[n] = init
 		t.Cleanup(func() {
 			if t.Failed() {
-				args := append(h.commandPrefix(n), "journalctl", "-n", "40", "-u", "synod")
+				args := append(h.commandPrefix(n), "journalctl", "-n", "40", "-u", "synod*")
 				out, _ := exec.Command(args[0], args[1:]...).CombinedOutput()
 				t.Logf("host %d:\n%s", n, out)
 			}
