@@ -89,6 +89,10 @@ func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 		return scenarioInput{name: name, text: text, isTrace: true}, err
 	}
 
+	if err == nil && strings.HasPrefix(string(b), "<!doctype html>") {
+		err = fmt.Errorf(
+			"%s is a web page; open it in a browser, and choose Share and then Save the scenario", name)
+	}
 	if err == nil && len(b) > maxScenarioInputBytes {
 		err = errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
 	}

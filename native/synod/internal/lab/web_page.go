@@ -49,6 +49,9 @@ func webPageOf(args []string) (*webpage.Page, error) {
 	if s.isTrace {
 		return traceWebPage(&s)
 	}
+	if runBlockPattern.MatchString(s.text) {
+		return lessonFileWebPage(&s)
+	}
 	if lesson, found := linkedLesson(&s); found {
 		return lesson.webPage()
 	}
@@ -92,19 +95,55 @@ func scenarioWebPage(s *scenarioInput) (*webpage.Page, error) {
 	}
 	header := r.Scenario.Header
 	links.CorrectHeading(&header, text, s.view.HasControl)
-	story := storyOf(r)
 	page := &webpage.Page{
 		Fragment:    link.Link{Text: text, View: s.view}.String(),
 		Title:       cmp.Or(header.Title, "A run of "+r.Protocol.Name),
 		Explanation: []string{strings.Join(header.About, " ")},
-		Steps:       slices.Concat(story.events, story.ending),
 	}
+	// Play's protocol line and first steps only set up its cluster.
+	if s.view.Name == "play" {
+		addMomentOfPlay(page, r, s.view)
+	} else {
+		addAccount(page, r, s.view)
+	}
+	return page, nil
+}
 
-	protocol := &header.Protocol
-	if s.view.HasControl {
-		protocol = &r.Scenario.Controls[s.view.Control].Protocol
+// playDiagramEvents is about as many events as an election and a write take in Play.
+const playDiagramEvents = 200
+
+func addMomentOfPlay(page *webpage.Page, r *scenario.Run, view link.View) {
+	end := len(r.Log.Records)
+	if view.HasAt {
+		end = min(end, max(int(view.At), 0)+1)
 	}
-	page.Explanation = append(page.Explanation, protocolParagraph(protocol))
+	page.Explanation = append(page.Explanation,
+		"This is one moment of a simulated cluster, whose servers use Paxos to agree on a log of writes.")
+	page.Diagram = drawRun(r, &diagram.SVG{
+		Title: "The last events before this moment",
+		From:  end - playDiagramEvents,
+		To:    end,
+	})
+}
+
+// addAccount describes a run as `synod run` does, and draws it.
+func addAccount(page *webpage.Page, r *scenario.Run, view link.View) {
+	protocol := &r.Scenario.Header.Protocol
+	if view.HasControl {
+		protocol = &r.Scenario.Controls[view.Control].Protocol
+	}
+	story := storyOf(r)
+	page.Steps = story.events
+	page.Explanation = append(page.Explanation,
+		strings.Join(story.ending, " "), protocolParagraph(protocol))
+
+	// The reader has no command with which to look up the options.
+	for _, option := range r.Protocol.Options {
+		isSet := func(o scenario.Option) bool { return o.Key == option.Name }
+		if slices.ContainsFunc(protocol.Options, isSet) {
+			page.Explanation = append(page.Explanation, "Option "+option.Name+": "+option.Doc+".")
+		}
+	}
 	if len(r.Searches()) > 0 {
 		page.Explanation = append(page.Explanation,
 			"In a browser, this page searches for a run that fails, and shows the answer.")
@@ -112,7 +151,6 @@ func scenarioWebPage(s *scenarioInput) (*webpage.Page, error) {
 	if len(r.Log.Records) > 0 {
 		page.Diagram = drawRun(r, &diagram.SVG{Title: "The run over time"})
 	}
-	return page, nil
 }
 
 // runWithoutSearches executes the run that a link selects. A file, like a link, holds no verdict of

@@ -17,6 +17,8 @@ import (
 var (
 	// lessonLinkPattern matches the start of a teacher's link, which mail may have escaped.
 	lessonLinkPattern = regexp.MustCompile(`(^\s*|#|%23|/r/)l(=|%3[Dd])`)
+	// runBlockPattern matches a heading and a block with a run, which every lesson has.
+	runBlockPattern = regexp.MustCompile("(?ms)^##.*^```+ *run\\b")
 	// markedSpanPattern matches a term between asterisks, or code between backticks.
 	markedSpanPattern = regexp.MustCompile("\\*+([^*\\s](?:[^*]*[^*\\s])?)\\*+|`([^`]+)`")
 )
@@ -37,8 +39,7 @@ func linkedLesson(s *scenarioInput) (lessonLink, bool) {
 	// A lesson is encoded like a scenario.
 	if l, err := link.Parse(lessonLinkPattern.ReplaceAllString(s.link, "#s$2")); err == nil {
 		path, err := lessons.Parse(l.Text)
-		fragment := "#l" + strings.TrimPrefix(l.String(), "#s")
-		return lessonLink{fragment, path, l.View.Case}, err == nil && l.Text != s.text
+		return lessonLink{lessonFragment(l), path, l.View.Case}, err == nil && l.Text != s.text
 	}
 
 	course, _ := lessons.All() // a link to the course could not have been read without it
@@ -50,6 +51,17 @@ func linkedLesson(s *scenarioInput) (lessonLink, bool) {
 		}
 	}
 	return lessonLink{}, false
+}
+
+func lessonFragment(l link.Link) string { return "#l" + strings.TrimPrefix(l.String(), "#s") }
+
+// lessonFileWebPage returns the page for the Markdown of a lesson.
+func lessonFileWebPage(s *scenarioInput) (*webpage.Page, error) {
+	path, err := lessons.Parse(s.text)
+	if err != nil {
+		return nil, cli.BadInputf("the lesson %s has errors: %v", s.name, err)
+	}
+	return lessonLink{lessonFragment(link.Link{Text: s.text}), path, 0}.webPage()
 }
 
 func (l lessonLink) webPage() (*webpage.Page, error) {
@@ -74,6 +86,9 @@ func (l lessonLink) webPage() (*webpage.Page, error) {
 // paragraphs returns the plain text that a learner sees before answering.
 func (l lessonLink) paragraphs() []string {
 	var texts []string
+	if l.path.Name == "" {
+		texts = append(texts, "This lesson is not part of the Synod course.")
+	}
 	if count := len(l.path.Pages); count > 1 {
 		title := cmp.Or(l.path.Title, "A lesson")
 		texts = append(texts, fmt.Sprintf("%s: page %d of %d.", title, l.index+1, count))

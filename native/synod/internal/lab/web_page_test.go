@@ -27,7 +27,8 @@ func TestWebPageOpensTheMomentOfItsLink(t *testing.T) {
 }
 
 func TestWebPageOfALessonKeepsTheLessonAndHidesItsAnswer(t *testing.T) {
-	text, err := os.ReadFile("../../../../playground/lessons/template.md")
+	const file = "../../../../playground/lessons/template.md"
+	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	fragment := strings.Replace(link.Link{Text: string(text)}.String(), "#s", "#l", 1)
 	page, err := webPageOf([]string{"https://example.org/" + fragment})
@@ -38,6 +39,10 @@ func TestWebPageOfALessonKeepsTheLessonAndHidesItsAnswer(t *testing.T) {
 	require.Contains(t, preview, "What does Ben hear?")
 	require.NotContains(t, preview, "never comes")
 	require.NotContains(t, preview, "No server is left")
+
+	fromFile, err := webPageOf([]string{file})
+	require.NoError(t, err)
+	require.Equal(t, page, fromFile)
 
 	page, err = webPageOf([]string{"#paxos.ballots"})
 	require.NoError(t, err)
@@ -51,4 +56,13 @@ func TestEveryLibraryScenarioHasAWebPage(t *testing.T) {
 		require.NoError(t, err, entry.ID)
 		require.Less(t, len(page.Diagram), 400_000, entry.ID)
 	}
+}
+
+func TestWebPageOfASearchHoldsNoVerdict(t *testing.T) {
+	const text = "protocol textbook adopt=none\nproposers P1 P2\nacceptors A1 A2 A3\n" +
+		"explore numbers 1..2 values x y\nexpect safe\n"
+	page, err := scenarioWebPage(&scenarioInput{text: text})
+	require.NoError(t, err)
+	require.Contains(t, strings.Join(page.Explanation, " "), "this page searches")
+	require.Empty(t, page.Diagram)
 }
