@@ -25,6 +25,8 @@ export interface Deferred {
   openHelp(): void;
   /** Opens the Share menu below a button. */
   share(button: HTMLElement): void;
+  /** Saves the run, the search or the lesson on screen as a standalone page. */
+  savePage(): void;
   copySearchLink(scenario: string): void;
   copyGameLink(caption: string, link: string): void;
   /** The heading of a run that comes from a live cluster or from a file. */

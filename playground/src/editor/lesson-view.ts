@@ -170,10 +170,17 @@ function checks(writer: Writer): TemplateResult {
   return html`<div class="writer-checks">
     <ul>${result?.errors.map(problem("error"))}${result?.warnings.map(problem("warning"))}</ul>
     <p role="status">${summary(writer)}${kept}</p>
-    <button class="solid" ?disabled=${!app.store.state.short} @click=${() => app.copyLink()}>
-      ${icon("link")}Copy link for students
-    </button>
+    ${sendButton(app)}
   </div>`;
+}
+
+function sendButton(app: App): TemplateResult {
+  // A standalone page has no link, unless it was given a public URL.
+  const hasLink = app.address.base !== "";
+  const send = (): void => (hasLink ? app.copyLink() : app.deferred!.savePage());
+  return html`<button class="solid" ?disabled=${!app.store.state.short} @click=${send}>
+    ${icon(hasLink ? "link" : "share")}${hasLink ? "Copy link" : "Save a web page"} for students
+  </button>`;
 }
 
 function summary({ result, previewed }: Writer): TemplateResult {

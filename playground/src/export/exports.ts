@@ -26,7 +26,6 @@ interface Shown {
   sentence(): string;
   diagrams(): Painting[];
   footage(): Footage;
-  savePage(): void;
 }
 
 /** Opens the menu of exports for the displayed run, below a button. */
@@ -35,7 +34,8 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
   const { left, bottom } = button.getBoundingClientRect();
   const hasLink = source !== "cluster";
   const items: [string, () => void][] = [];
-  if (hasLink) items.push(["Copy link", () => app.copyLink()], [SAVE_PAGE, shown.savePage]);
+  if (hasLink && app.address.base) items.push(["Copy link", () => app.copyLink()]);
+  if (hasLink) items.push([SAVE_PAGE, () => app.deferred!.savePage()]);
   // Neither another site nor a phone can open a link to this computer.
   if (hasLink && !isLocal(app.address.base))
     items.push(

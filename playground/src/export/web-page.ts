@@ -8,7 +8,7 @@ import { isLocal, siteSetting } from "../state/screens";
 import { nameOf, save } from "../ui/download";
 import { escapeHTML } from "./formats";
 
-/** The content of a standalone page. All but the fragment is the preview, in plain text. */
+/** The content of a standalone page. Its preview is given as plain text. */
 export interface WebPage {
   /** The fragment of the link that the page opens. */
   fragment: string;
@@ -18,6 +18,8 @@ export interface WebPage {
   picture?: Blob | undefined;
   /** A numbered list below the picture. */
   steps?: string[];
+  /** A sentence for the sender, which is not saved. */
+  remark?: string;
 }
 
 const TEMPLATE = "standalone.txt";
@@ -38,7 +40,7 @@ export async function saveWebPage(page: WebPage): Promise<string> {
   // A frame cannot find out whether its sandbox has blocked a download.
   if (window.parent !== window)
     return `Saving ${name}. If no download begins, open this page in a tab of its own.`;
-  return `Saved ${name}. It opens in a browser, without a network.`;
+  return `Saved ${name}. It opens in a browser, without a network. ${page.remark ?? ""}`;
 }
 
 /** Returns the HTML for each slot that does not name a file. */

@@ -28,7 +28,7 @@ export function lessonPage(app: App, here: Place): TemplateResult {
 
 export function heading(app: App, here: Place): TemplateResult {
   const { path, page, number } = here;
-  const origin = app.store.state.writing ? "Preview" : "Shared by link";
+  const origin = app.store.state.writing ? "Preview" : "Shared with you";
   const outside = html`<p class="trail outside">${origin} · Not part of the Synod course</p>`;
   const count = html`<span> · ${number + 1} of ${path.pages.length}</span>`;
   const kind = !inCourse(here)

@@ -90,8 +90,10 @@ function withoutOutcome(narrator: Narrator, moments: Moment[]): Moment[] {
   const isTold = moments.some(
     ({ event }) => start <= event && event < worst && trace.kind(event) !== Kind.Violation,
   );
+  const outcome = withFullStop(narrator.violation(worst));
   return moments.filter(({ event, text }) => {
-    if (event === worst) return !isTold || text !== withFullStop(narrator.violation(worst));
+    // Two properties can fail with the same sentence.
+    if (text === outcome) return event === worst && !isTold;
     return trace.kind(event) !== Kind.Violation || !restatements.includes(trace.note(event));
   });
 }

@@ -12,17 +12,24 @@ import { steps } from "./steps";
 export function ending(play: Controller, frame: Frame): TemplateResult | undefined {
   const { conflict, result, step } = play;
   if (!result) return undefined;
-  const title = conflict && !play.shared ? `You broke it. ${result}` : result;
   const lesson = html`<p class="lesson-learned">
     ${step.lesson} <b>${remark(play, frame)}</b>
   </p>`;
   // A failure that needed no missing safeguard has nothing to do with the step's lesson.
   return html`<div class="ending ${conflict ? "failed" : ""}" tabindex="-1">
-    <p class="says" role="alert" .textContent=${title}></p>
+    <p class="says" role="alert" .textContent=${headline(play)}></p>
     ${facts(conflict ?? play.survival)} ${explanation(conflict, step.excuse)}
     ${evidenceTable(frame, play.replayed ? play.brokenSlot : 0)} ${guaranteeList(frame)}
     ${conflict && !play.missing ? nothing : lesson} ${offers(play)}
   </div>`;
+}
+
+function headline({ conflict, result, run, shared, survival }: Controller): string {
+  if (conflict) return shared ? result : `You broke it. ${result}`;
+  // After a further action, the result may contradict the picture.
+  const since = survival?.facts.at(-1)?.at ?? Infinity;
+  const hasMovedOn = run.script.actions.some(({ at }) => since < at && at < run.at);
+  return hasMovedOn ? `Earlier: ${result}` : result;
 }
 
 const secondsBetween = (from: { at: number }, to: { at: number }) =>

@@ -22,11 +22,11 @@ export function openShare(play: Controller, button: HTMLElement): void {
     resume();
   };
   const items: Offer[] = [
-    ["Copy link", () => void copyLink(play)],
     [SAVE_PAGE, () => attempt(play, pageSaver(play))],
     ["Save a clip (GIF)", () => attempt(play, saveLastSeconds)],
     ["Save as PNG", () => attempt(play, saveScreen)],
   ];
+  if (publicBase()) items.unshift(["Copy link", () => void copyLink(play)]);
   const { left: x, bottom } = button.getBoundingClientRect();
   button.after(box);
   box.style.display = "contents";

@@ -126,7 +126,7 @@ export function ending(app: App): Part {
 function cause(app: App): Part {
   const moment = isUntouched(app) ? undefined : momentsOf(app).find((m) => m.remedy);
   if (!moment) return nothing;
-  return html`<span class="cause"><b>${causeLabel(app)}:</b> ${causeText(moment)}</span>`;
+  return html`<br><span class="cause"><b>${causeLabel(app)}:</b> ${causeText(moment)}</span>`;
 }
 
 function causeLabel(app: App): string {

@@ -41,7 +41,7 @@ import { codeLabel } from "./code-label";
 import { narrow } from "./header";
 import { listenKeys, openHelp } from "./keyboard";
 import { ballotPanel } from "./lesson-look";
-import { copyGameLink, copySearchLink } from "./links";
+import { copyGameLink, copySearchLink, saveRunPage } from "./links";
 import { openMenu, openMessageList } from "./menu";
 import { deliver, isBuilding, isNewRun } from "./moves";
 import type { MyRunsApp } from "./my-runs";
@@ -159,6 +159,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     openMessageList: () => openMessageList(app),
     openHelp: () => openHelp(app),
     share: (button) => share(app, button),
+    savePage: () => saveRunPage(app),
     copySearchLink: (scenario) => copySearchLink(app, scenario),
     copyGameLink: (caption, link) => copyGameLink(app, caption, link),
     traceHeader: () => traceHeader(app),

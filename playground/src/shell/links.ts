@@ -6,7 +6,7 @@ import { FAILURE_TITLE } from "../model/failure";
 import type { SettingsApp } from "../panels/settings-form";
 import type { Offer } from "../state/store";
 import { type SharedLink, shareLink } from "../ui/clipboard";
-import { displayedPage, searchPage } from "./web-page";
+import { displayedPage, gamePage, searchPage } from "./web-page";
 
 /** Some chat apps truncate a link that is longer than this. */
 const LONG_LINK = 8000;
@@ -81,11 +81,7 @@ export function copySearchLink(app: SettingsApp, scenario: string): void {
 
 /** Copies a sentence about a level of the game, followed by its link. */
 export function copyGameLink(app: App, caption: string, link: string): void {
-  const page = {
-    fragment: link.slice(link.indexOf("#")),
-    title: "Break it: a game about Paxos",
-    explanation: [caption],
-  };
+  const page = gamePage(link.slice(link.indexOf("#")), caption);
   copy(app, {
     text: () => `${caption} ${link}`,
     notice: () => ["Copied the text and its link."],

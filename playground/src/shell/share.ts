@@ -7,12 +7,10 @@ import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
 import type { ClusterApp } from "../live/cluster";
 import { ROUTINE } from "../panels/causes";
-import type { SettingsApp } from "../panels/settings-form";
 import { missingFrom } from "../play/safeguards";
 import { copy } from "../ui/clipboard";
 import { save } from "../ui/download";
 import { clusterAtMoment } from "./cluster-picture";
-import { saveRunPage } from "./links";
 import { captionAt } from "./summary";
 
 /** A clip moves along the diagram's time axis more slowly than playback, so that it can be read. */
@@ -22,13 +20,12 @@ const PIXELS_PER_MS = 0.07;
 const CAPTION_STEPS = 20;
 
 /** Opens the Share menu below a button. The code of the exports is fetched on first use. */
-export function share(app: SettingsApp, button: HTMLElement): void {
+export function share(app: App, button: HTMLElement): void {
   app.player.stop(); // share the moment at which the button was pressed
   const shown = {
     sentence: () => sentenceOnScreen(app),
     diagrams: () => diagrams(app),
     footage: () => footage(app),
-    savePage: () => saveRunPage(app),
   };
   import("../export/exports").then(
     ({ openShare }) => openShare(app, button, shown),

@@ -8,7 +8,7 @@ import { unmarked } from "../learn/markup";
 import { hasSearch } from "../panels/search-results";
 import { describeSettings } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
-import { type Place, place } from "../state/course";
+import { inCourse, type Place, place } from "../state/course";
 import { ANY_LAYOUT } from "../state/question";
 import { plainAccount } from "./account";
 import { defaultHeading } from "./reading";
@@ -30,7 +30,13 @@ export async function displayedPage(app: SettingsApp): Promise<WebPage> {
   if (here && short) return lessonPage(fragment, writing ? place(here.path, 0)! : here);
   if (app.run.state.source === "text" && app.experiment.current?.isSearch)
     return { fragment, ...searchPreview(app) };
+  if (app.deferred!.isGame()) return gamePage(fragment, app.heading.title);
   return runPage(app, fragment);
+}
+
+export function gamePage(fragment: string, caption: string): WebPage {
+  const rules = "You decide what happens to each message, and try to make the protocol fail.";
+  return { fragment, title: "Break it: a game about Paxos", explanation: [caption, rules] };
 }
 
 /** Returns the page that repeats a search of the settings on screen. */
@@ -63,9 +69,11 @@ async function runPage(app: SettingsApp, fragment: string): Promise<WebPage> {
   };
 }
 
-async function lessonPage(fragment: string, { path, number, page }: Place): Promise<WebPage> {
+async function lessonPage(fragment: string, at: Place): Promise<WebPage> {
+  const { path, number, page } = at;
   const count = path.pages.length;
   const texts = [
+    inCourse(at) ? "" : "This lesson is not part of the Synod course.",
     count > 1 ? `${path.title || "A lesson"}: page ${number + 1} of ${count}.` : "",
     ...page.say.split("\n\n"),
     page.question?.text ?? "",
@@ -77,6 +85,7 @@ async function lessonPage(fragment: string, { path, number, page }: Place): Prom
     fragment,
     title: page.title,
     explanation: texts.map(unmarked),
+    remark: "It holds the lesson, and none of your answers.",
     // The diagram would reveal the nodes that the lesson conceals.
     picture: page.hidden?.length ? undefined : await openingDiagram(page.run),
   };

@@ -27,7 +27,10 @@ export async function shareLink(
 
   const wanted = link.text();
   const [copied, text] = await Promise.all([copy(wanted), wanted]);
-  if (!copied) return void prompt("Your browser blocked the clipboard. Copy this link:", text);
+  if (!copied) {
+    prompt("Your browser blocked the clipboard. Copy this link:", text);
+    return notify(audienceNotice(base) || "You can also send a file.", [file]);
+  }
   const [sentence, ...offers] = link.notice(text);
   notify(`${sentence} ${audienceNotice(base)}`.trimEnd(), [...offers, file]);
 }
