@@ -1,7 +1,6 @@
 // Opens scenario and trace files that the user drops on the page or picks in a file dialog.
 
 import type { App } from "../app";
-import { addressOf } from "../engine/site";
 
 /** A larger file would not fit into the memory of a tab. */
 const MAX_BYTES = 256 << 20;
@@ -71,7 +70,10 @@ export async function openFile(app: App, file: File): Promise<void> {
     if (text === undefined)
       throw new Error("it is not a text file; choose a scenario or a trace");
     if (isTrace(text)) return await app.openTrace(text, file.name);
-    if (fragmentIn(text)) return void location.assign(addressOf(fragmentIn(text)));
+    if (fragmentIn(text)) {
+      location.hash = fragmentIn(text);
+      return;
+    }
     if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
     app.openText(text);
   } catch (error) {
