@@ -61,7 +61,7 @@ func TestSharedScenarioSaysWhatGoesWrongOnItsFirstScreen(t *testing.T) {
 		}
 		require.Contains(t, p.text(".alarm"), "Two values were chosen: v1 in ballot 1, and then v0")
 		p.tap(v, namedButton("Watch it happen"))
-		p.awaitText(".happening", "Two values were chosen")
+		p.wait(element(".at-outcome"))
 		p.awaitText(".decision", "Two values are chosen")
 		require.Empty(t, p.accessibilityViolations())
 	}
@@ -77,7 +77,7 @@ func TestWatchingASharedMistakeStartsFromTheBeginning(t *testing.T) {
 			earliest = Math.min(earliest, target.dataset.position);
 		}).observe(document.querySelector("#diagram"), { attributeFilter: ["data-position"] })`)
 	p.tap(desktop, namedButton("Watch it happen"))
-	p.awaitText(".happening", "Two values were chosen")
+	p.wait(element(".at-outcome"))
 	require.Less(t, eval[int](p, "earliest"), opening)
 }
 

@@ -195,7 +195,8 @@ func TestKnownMistakeLeadsToItsCounterexample(t *testing.T) {
 	p.awaitText(".answer .violated", "known mistake")
 	require.Empty(t, p.accessibilityViolations())
 	p.tap(phone, namedButton("Watch it go wrong"))
-	p.awaitText(".happening", "Two values were chosen")
+	p.wait(element(".at-outcome"))
+	p.awaitText(".ending", "Two values were chosen")
 	require.Contains(t, p.text(".trail"), "L-04")
 }
 
