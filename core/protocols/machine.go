@@ -279,7 +279,9 @@ func (b *bankMachine) execute(command, _ string) string {
 
 func (b *bankMachine) encodeState(dst []byte) []byte {
 	accounts := slices.Clone(b.accounts)
-	slices.SortFunc(accounts, func(x, y bankAccount) int { return strings.Compare(x.name, y.name) })
+	slices.SortStableFunc(accounts, func(x, y bankAccount) int {
+		return strings.Compare(x.name, y.name)
+	})
 	for _, a := range accounts {
 		// Skip empty accounts, so that an empty account and a missing account give the same state.
 		if a.balance == 0 {

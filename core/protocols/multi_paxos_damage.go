@@ -196,7 +196,7 @@ func (m *multiPaxosServer) replayVotesOfDamagedLog(out *sim.Out) {
 	l := m.damagedLog
 	var lost []paxos.Slot
 	votes := map[paxos.Slot]loggedSlot{}
-	for _, s := range slices.Sorted(maps.Keys(l.slots)) {
+	for _, s := range slices.SortedStableFunc(maps.Keys(l.slots), cmp.Compare) {
 		switch {
 		case s <= m.replica.Prefix():
 		case l.slots[s].entry.Kind != 0:
@@ -216,7 +216,7 @@ func (m *multiPaxosServer) replayVotesOfDamagedLog(out *sim.Out) {
 	}
 	m.replayRecord(&l.header, out)
 
-	for _, s := range slices.SortedFunc(maps.Keys(votes), func(s, t paxos.Slot) int {
+	for _, s := range slices.SortedStableFunc(maps.Keys(votes), func(s, t paxos.Slot) int {
 		return cmp.Or(cmp.Compare(votes[s].ballot, votes[t].ballot), cmp.Compare(s, t))
 	}) {
 		m.replaySlot(paxos.Accepted, s, votes[s], out)

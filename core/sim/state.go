@@ -158,7 +158,7 @@ func (w *World) encodeInFlightMessages(x *stateEncoder) {
 	}
 
 	all := x.dst
-	slices.SortFunc(w.encodedMessageRanges, func(a, b byteRange) int {
+	slices.SortStableFunc(w.encodedMessageRanges, func(a, b byteRange) int {
 		return bytes.Compare(all[a.from:a.to], all[b.from:b.to])
 	})
 	w.messageSortBuf = w.messageSortBuf[:0]
@@ -187,7 +187,7 @@ func (w *World) encodeEventQueue(x *stateEncoder) {
 		}
 	}
 
-	slices.SortFunc(due, func(a, b scheduledEvent) int {
+	slices.SortStableFunc(due, func(a, b scheduledEvent) int {
 		if a.before(&b) {
 			return -1
 		}
