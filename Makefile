@@ -501,7 +501,7 @@ short-tests:
 	$(built) GOGC=400 RSMTEST_SEEDS=2 go test -short -parallel 8 \
 	  $$(go list $(repository_tests) $(packages) | grep -vE '/($(slow_packages))$$') | \
 	  grep --text --line-buffered -vF '[no test files]'
-	go test -short -run 'Lease|Renewal|WatchEvents' -skip 'Survive|Rival|KnowsHowLong' ./native/node
+	go test -short -run 'Lease|Renewal|WatchEvents|EveryOp' -skip 'Survive|Rival|KnowsHowLong' ./native/node
 	@echo "== Testing in a browser and in a Worker"
 # The tests of the command and of package rsm have run real clusters. These tests try the other uses
 # from end to end: learning and searching in a browser, sharing a run, and embedding in a Worker.
