@@ -160,4 +160,26 @@
 // (B-22). If the text says "unknown outcome", or gRPC reports the caller's own deadline or
 // cancellation, the request may or may not take effect. If the text says "took effect, once", a
 // retried write had already been executed, but its response was not kept.
+//
+// # Source files
+//
+//   - Servers and their options: server.go, frontend.go, services.go, limits.go
+//   - The interface to the node: node.go, nodeadapter.go, backend.go, sender.go
+//   - Keys and transactions: kv.go, fastpath.go, range.go, rangestream.go, txnsize.go
+//   - Messages and errors: codec.go, decode.go, encode.go, convert.go, buffers.go, reuse.go,
+//     refusal.go
+//   - Sharing memory and processors: responses.go, readcost.go, held.go, largewrite.go, turns.go
+//   - Watches: watch.go, watchstream.go, watchhub.go, watchindex.go, watchstart.go, watchaccess.go,
+//     watchlarge.go, watchpacer.go
+//   - Leases: lease.go, renewalstream.go, renewalbatch.go, renewalpace.go
+//   - Locks and elections: lock.go, lockclient.go, lockmessages.go
+//   - Authentication: auth.go, authcaller.go, authguard.go, authlogin.go, authpassword.go,
+//     authtoken.go
+//   - Members and maintenance: cluster.go, plan.go, maintenance.go, alarm.go, snapshot.go, usage.go
+//   - Nodes that cannot serve: availability.go, leader.go, health.go, sharedcheck.go, redirect.go,
+//     resume.go, returningcalls.go, startup.go
+//   - The JSON gateway: gateway.go, gatewayroutes.go, gatewaycall.go, gatewaybody.go,
+//     gatewayjson.go
+//   - The endpoint /kv: pipeline.go, pipelineinput.go
+//   - Metrics and logs: metrics.go, callmetrics.go, audit.go
 package etcd
