@@ -44,6 +44,7 @@ func TestReferenceListsEveryCondition(t *testing.T) {
 		startEmpty, "*start it empty*", "stop it, "+replaceDisk, "stop it, and *replace its disk*")
 	text := fmt.Sprintf(strings.ReplaceAll(conditionsIntroduction, "~", "`"), startEmpty, command)
 	sentence := func(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
+	firstWithRemedy := map[string]string{}
 	for _, k := range health.Table {
 		name, effects := "`"+string(k.Name)+"`", []string{}
 		if k.Scope == health.OfAssessment {
@@ -64,8 +65,15 @@ func TestReferenceListsEveryCondition(t *testing.T) {
 				effects = append(effects, e.name)
 			}
 		}
+		remedy := sentence(shorten.Replace(k.Do))
+		// A short remedy is easier to read again than to look up.
+		if first, repeated := firstWithRemedy[remedy]; repeated && len(remedy) > 80 {
+			remedy = "As for `" + first + "`."
+		} else {
+			firstWithRemedy[remedy] = string(k.Name)
+		}
 		text += tableRow(name, string(k.Severity), strings.Join(effects, ", "), sentence(k.What),
-			sentence(shorten.Replace(k.Do)))
+			remedy)
 	}
 	checkReference(t, "conditions.md", text)
 }

@@ -61,6 +61,22 @@ func TestReferenceListsEveryStatement(t *testing.T) {
 	checkReference(t, "statements.md", text)
 }
 
+// repeatableText matches the description of an option, or a list of checks, in its second group.
+var repeatableText = regexp.MustCompile(`(?m)^(    \S+=\S+ +|  checks )(.*)$`)
+
+// referToEarlierProtocols replaces each such text with the name of the protocol that had it first.
+func referToEarlierProtocols(name, details string, firstWithText map[string]string) string {
+	return repeatableText.ReplaceAllStringFunc(details, func(line string) string {
+		parts := repeatableText.FindStringSubmatch(line)
+		label, text := parts[1], parts[2]
+		if first, repeated := firstWithText[text]; repeated {
+			return label + "as in " + first
+		}
+		firstWithText[text] = name
+		return line
+	})
+}
+
 func TestReferenceListsEveryProtocol(t *testing.T) {
 	out, log, code := run(t, "protocols")
 	require.Zero(t, code, log)
@@ -78,12 +94,13 @@ func TestReferenceListsEveryProtocol(t *testing.T) {
 		seen[names] = true
 		return names
 	})
+	firstWithText := map[string]string{}
 	for section := range strings.SplitSeq(strings.TrimSpace(out), "\n\n") {
 		heading, details, _ := strings.Cut(section, "\n")
 		name, title, found := strings.Cut(heading, " — ")
 		require.True(t, found, heading)
 		text += "\n## " + name + "\n\n" + strings.Join(strings.Fields(title), " ") + ".\n" +
-			textBlock(details)
+			textBlock(referToEarlierProtocols(name, details, firstWithText))
 	}
 	checkReference(t, "protocols.md", text)
 }
