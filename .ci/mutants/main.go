@@ -25,6 +25,9 @@
 // With -simulators, no tests run. Instead, the swarm, the adversary and the search must find the
 // mutants of core/paxos on their own. See simulators.go. The random simulation of whole nodes must
 // find the mutants that are marked for it.
+//
+// A mutant does not count as breaking safety if it affects only progress, needs a fault outside the
+// assumptions, or is caught by a second check in the core.
 package main
 
 import (

@@ -6,6 +6,21 @@
 //	go run ./playground/bundle -wasm bin/synod.wasm -library bin/library.json -out bin/site
 //	go run ./playground/bundle -wasm bin/synod.wasm -library bin/library.json -archive page.zip
 //	go run ./playground/bundle -page page.zip -out bin/site
+//
+// # The article
+//
+// The bundler writes paxos.html in Node, from the first path of the course. It runs each page
+// (playground/src/article/record.ts) in the core, and serializes the cluster view before and after
+// the page's move. A page's text must therefore also be true on paper: keep instructions in Do:,
+// which only a live figure shows. A live figure is the playground in a frame, with its own controls
+// (playground/src/learn/lesson-figure.ts). A test limits the article, with all its stills, to 60 KB
+// with gzip.
+//
+// # How the page loads
+//
+// start.ts fetches the code of either Play or the other screens. Play does not wait for the core:
+// it first draws a frame that was recorded at build time (playground/src/play/record-opening.ts),
+// and queues any actions. A test limits the transfer before that picture to 100 KB with gzip.
 package main
 
 import (

@@ -1,9 +1,24 @@
 // Package lessons is a supporting package that holds the course that the playground shows under
 // Learn. The course consists of paths, which are sequences of pages. Each page explains one idea
 // with a simulated run that the learner takes part in. The manual describes the format in
-// playground/docs/teaching.md, and how to add a page in playground/docs/developing.md.
+// playground/docs/teaching.md.
 //
 // To run a scenario, use [github.com/synodlab/synod/core/scenario].
+//
+// # Adding a page
+//
+// The tests allow 45 pages in all, so look for a page to extend first.
+//
+//  1. Write the page at #write, until it has no errors or warnings.
+//  2. Give it a Name:, and append it to a path's file. A new path needs a file such as
+//     8-servers.md, whose number gives its order. Begin it with a `# Title` and one sentence.
+//  3. If the page presents its protocol as safe, add it to an exhaustive search in repairs_test.go.
+//  4. Run `go test ./playground/lessons`. Besides the editor's checks, it fails if the wording,
+//     length or position of an answer gives it away.
+//  5. Run `make page-tests`, which completes every lesson in Chromium.
+//
+// Before you merge or remove a page, read about mergedPages in course.go, which keeps old links and
+// saved progress working.
 package lessons
 
 import (

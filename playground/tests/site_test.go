@@ -1,6 +1,19 @@
 // Package tests tests the page in a real browser. It builds the page and the core from this
 // checkout, and serves them on loopback. Set SYNOD_PAGE to the path of a page archive to test a
 // prebuilt page instead.
+//
+// # Writing a test
+//
+//   - Call t.Parallel, and open your own tab. A test that copies or pastes must call useClipboard.
+//   - open shows a scenario in the Workbench. Use openShared for the page that the recipient of a
+//     link gets.
+//   - Start a slow test with testenv.Soak(t). Each feature needs one test without that call, listed
+//     in features_test.go.
+//   - Click with the helpers in pointer_test.go, which aim at the drawn pixels.
+//   - Never wait for a transient state. Hold the page in it with playUntil, openPausedSearch or
+//     keepToasts.
+//   - Set SYNOD_LATE=50 to delay every frame and worker message by 50 ms. This exposes a test that
+//     reads the page too early.
 package tests
 
 import (

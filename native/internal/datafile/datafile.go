@@ -2,6 +2,38 @@
 // a node's data. core/docs/formats.md links to the formats of the files.
 //
 // Earlier releases look for these names, so none of them may change.
+//
+// # Other small files
+//
+// Other packages name and specify the files below. The paths start at native/internal/engine,
+// unless they begin with "native". ALARM, HISTORY, ORIGIN, RESULTS, PROBATION and RIVAL share a
+// form with a checksum, which storage/facts.go specifies.
+//
+//   - ADDRESSES (peer/addresses.go): The last known addresses, and the voter that a new disk may
+//     succeed.
+//   - ALARM (native/node/quotaalarm.go): The slots in which a NOSPACE alarm was due to this node's
+//     quota.
+//   - HISTORY (native/node/historyage.go): The ages of revisions, for automatic compaction.
+//   - ORIGIN (storage/origin.go): A digest of the state with which a group of package rsm began.
+//   - RESULTS (peer/replay.go): A digest of the results of a machine of package rsm.
+//   - PROBATION (storage/probation.go): The minutes for which a new cluster's only voter has
+//     served. A split brain can stop the node only while this file exists.
+//   - RIVAL (storage/probation.go): The other cluster that has stopped the node.
+//   - REMOVALS (exclusion.go): Member removals that are not yet in the log.
+//   - TERM (status/term.go): The number that clients see as the Raft term.
+//   - WRITERS (storage/writers.go): The processes that have written the log, by which peers detect
+//     an old copy.
+//
+// These files are markers:
+//
+//   - DIVERGED (peer/verdict.go): This node's state differs from the majority's.
+//   - INCOMPLETE (request/readiness.go): This disk has never held the complete state.
+//   - OVERWRITING (storage/machine.go): A machine on disk is restoring a snapshot.
+//   - QUOTA (native/node/quota.go): The quota includes the overhead of keys and versions.
+//   - RESTORED (storage/restored.go): The cluster that `synod restore` created has not reached its
+//     initial feature level yet.
+//   - RESTORING (backup/restoredir.go), survivor-… (backup/copy.go): No node has started since
+//     package rsm restored the directory.
 package datafile
 
 import (

@@ -21,6 +21,13 @@
 // supportedGoReleases. With any other release, pack skips it, prints a warning and writes a larger
 // file. To support a new release, check that its layout is unchanged and add it to that list. The
 // other passes work with any Go release.
+//
+// # The size budget
+//
+// A test (.ci/repository/weight_test.go) limits the program to 1,250,000 bytes after Brotli
+// compression, and forbids large packages such as fmt, encoding/json and regexp.
+// `go test -v -run Budget ./.ci/repository` prints the current size. Prefer slices.SortStableFunc,
+// because the other sorts add several kilobytes for each type.
 package main
 
 import (

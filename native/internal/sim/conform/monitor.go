@@ -8,6 +8,9 @@
 //
 // Promises and votes become steps when they are durable, messages when they are sent, and a
 // leader's decisions as soon as the replica's state shows them.
+//
+// A run does not show when the grant of a read lease ends, so the monitor ends it whenever the
+// model allows that. Native nodes use no read leases.
 package conform
 
 import (

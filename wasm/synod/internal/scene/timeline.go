@@ -5,6 +5,9 @@
 // It is the only code that turns events into that picture, whether they come from Play, from a
 // recorded run of any protocol, or from real nodes. The same run and moment always give the same
 // picture. Computing one replays at most recordsPerCheckpoint records, however long the trace is.
+//
+// The package also checks Play's guarantees and words its captions. A new caption needs a claim in
+// claims_test.go.
 package scene
 
 import (
