@@ -73,8 +73,10 @@
 // watches without WithRequireLeader, and renews one lock with a TTL of 10 s.
 //
 // These rows also have two plain gRPC clients, which never retry: one uses all nodes in turn, and
-// the other has only the faulty node. Each starts a put or a get every 50 ms, and a watch that
-// requires a leader every 500 ms. The rows sessions-* count the lost sessions of 2 to 10 s.
+// the other, which runs only beside etcd, has only the faulty node. Each starts a put or a get every
+// 50 ms, and a watch that requires a leader every 500 ms.
+//
+// The rows sessions-* count the lost sessions of 2 to 10 s.
 //
 // A failed request that the client retried belongs to the node where it waited longest. A watch is
 // silent if, more than 5 s after the fault began, it lacks a write that was acknowledged over 1 s

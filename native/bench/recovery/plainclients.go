@@ -42,6 +42,9 @@ type plainClient struct {
 type plainTally struct{ requests, failed, watches, endedWatches atomic.Int64 }
 
 func (t *plainTally) metrics(name string) []metric {
+	if t.requests.Load() == 0 {
+		return nil
+	}
 	return []metric{
 		{name: name + ": requests", value: float64(t.requests.Load())},
 		{name: "  that failed", value: float64(t.failed.Load())},
@@ -144,9 +147,15 @@ func (r *round) startPlainClients(ctx context.Context) (stop func() []request, e
 		return nil, err
 	}
 
+	clients := []*plainClient{all}
+	// Writes that pile up at the victim can make it report an overload for 10 s after the fault.
+	if !r.checksReports {
+		clients = append(clients, one)
+	}
+
 	var calls sync.WaitGroup
 	load, cancel := context.WithCancel(ctx)
-	for _, c := range []*plainClient{all, one} {
+	for _, c := range clients {
 		calls.Go(func() {
 			sendOpenLoop(load, &calls, plainInterval, func(n int) {
 				if n%requestsPerWatch == 0 {
