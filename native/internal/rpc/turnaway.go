@@ -44,9 +44,19 @@ var repeatingLibraries = regexp.MustCompile(
 // CanTurnAway reports whether the client of a call would repeat it after TurnAway.
 func CanTurnAway(ctx context.Context) bool {
 	s, ok := grpc.ServerTransportStreamFromContext(ctx).(transportStream)
-	return ok && s.call.httpResponse == nil && !s.hasLargeRequest &&
+	return ok && s.call.httpResponse == nil && !s.hasLargeRequest && !s.isProxied() &&
 		repeatingLibraries.MatchString(s.call.Header("user-agent"))
 }
+
+// isProxied recognizes an HTTP/2 proxy, which forwards the user agent but may not repeat a call.
+func (s *serverStream) isProxied() bool {
+	headers := []string{"forwarded", "via", "x-forwarded-for", "x-forwarded-proto"}
+	return slices.ContainsFunc(headers, func(name string) bool { return s.call.Header(name) != "" })
+}
+
+// hasSentTooMuch reports whether a held stream has outgrown what its client keeps for repeating it.
+// The caller holds the connection's mu.
+func (s *serverStream) hasSentTooMuch() bool { return len(s.call.unreadBody) > maxRepeatableBytes }
 
 // TurnAway tries to send a call to another of its client's servers. CanTurnAway must hold, and no
 // handler may have seen the call. If the result is true, the call has ended, and must not be served.
@@ -68,7 +78,8 @@ func TurnAway(ctx context.Context) bool {
 	}
 	// Later on, the client has connected again, and could repeat the call on that connection.
 	isAway := time.Since(d.drainedAt) < turnAwayTime+c.roundTrip
-	if !isAway || s.needsGoAway() || s.isRepeated() || !c.server.refused.add(s) {
+	wouldRepeat := !s.needsGoAway() && !s.isRepeated() && !s.hasSentTooMuch()
+	if !isAway || !wouldRepeat || !c.server.refused.add(s) {
 		return false
 	}
 	c.resetStream(s.call.streamID, http2.ErrCodeRefusedStream)
@@ -162,7 +173,7 @@ func (c *conn) newestOf(calls []*serverStream) []*serverStream {
 func (c *conn) disown(newest []*serverStream) {
 	c.highestResetStream = c.highestOpenedStream // so that their late frames are ignored
 	for _, s := range newest {
-		if !c.server.refused.add(s) {
+		if s.hasSentTooMuch() || !c.server.refused.add(s) {
 			break
 		}
 		c.highestAcceptedStream = max(s.call.streamID, 2) - 2

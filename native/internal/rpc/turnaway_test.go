@@ -51,3 +51,23 @@ func TestGoAwayForTheCCoreCoversEveryCallThatMayHaveRun(t *testing.T) {
 		require.EqualValues(t, served, nextFrame[*http2.GoAwayFrame](t, f).LastStreamID)
 	})
 }
+
+func TestCallThroughAProxyIsNotTurnedAway(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e := newEchoServer()
+		defer e.Stop()
+		client, server := net.Pipe()
+		go e.ServeConn(server, []byte(http2.ClientPreface))
+		f := http2.NewFramer(client, client)
+		require.NoError(t, f.WriteSettings())
+
+		for i, name := range []string{"x-other", "x-forwarded-for"} {
+			id := uint32(2*i + 1)
+			headers := append(callHeaders("Wait", "5S"),
+				[2]string{"user-agent", "grpc-go/1.85.0"}, [2]string{name, "192.0.2.1"})
+			require.NoError(t, writeHeaders(f, id, headers))
+			require.NoError(t, f.WriteData(id, true, []byte(abcMessage)))
+			require.Equal(t, name == "x-other", CanTurnAway(<-e.waiting), name)
+		}
+	})
+}
