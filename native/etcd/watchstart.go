@@ -53,6 +53,11 @@ type watchReceiver struct {
 	receiving  chan watchArrival // not nil while a goroutine receives the request after those
 
 	tooOld int64 // the last revision that a new watch must not report
+
+	// These describe the last barrier that found the node behind: when its request arrived, and the
+	// revision after it.
+	behindAt   time.Time
+	caughtUpTo int64
 }
 
 func (r *watchReceiver) next() (a watchArrival) {
@@ -131,6 +136,8 @@ func (r *watchReceiver) catchUp(ctx context.Context, s *watchStream, a watchArri
 		if now := r.node.watchSource.Stats().Revision; !wasCurrent && now > a.revision {
 			time.Sleep(answerTime)
 			r.tooOld = min(now, firstWrite.Load()-1)
+			r.behindAt = a.at
+			r.caughtUpTo = now
 		}
 		return nil
 	})
@@ -141,7 +148,12 @@ func (r *watchReceiver) startAfter(a watchArrival, now kv.Stats) int64 {
 	if r.goClient {
 		return now.Revision
 	}
-	return max(a.revision, r.tooOld, now.CompactRevision-1)
+	tooOld := r.tooOld
+	// A write that followed the barrier's own request is too old for one that came much later.
+	if a.at.Sub(r.behindAt) > maxOldEventAge {
+		tooOld = r.caughtUpTo
+	}
+	return max(a.revision, tooOld, now.CompactRevision-1)
 }
 
 // currencyReporter is a Node that knows how old its store may be.

@@ -122,3 +122,11 @@ func TestRealNodesKnowThatTheyAreCurrentAndThatTheirPeersServe(t *testing.T) {
 		}, time.Minute, 10*time.Millisecond)
 	}
 }
+
+func TestLateWatchThatSharesASlowBarrierSkipsOldWrites(t *testing.T) {
+	r := watchReceiver{tooOld: 5, behindAt: time.Now(), caughtUpTo: 9}
+	for delay, start := range map[time.Duration]int64{0: 5, 2 * maxOldEventAge: 9} {
+		arrival := watchArrival{at: r.behindAt.Add(delay), revision: 1}
+		require.Equal(t, start, r.startAfter(arrival, kv.Stats{Revision: 12}))
+	}
+}
