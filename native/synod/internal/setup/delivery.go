@@ -114,8 +114,9 @@ func (s *site) listsAhead(ca *certs.Authority) (paths []string) {
 
 // belongsTo reports whether the certificate in a node's folder comes from the given CA.
 func belongsTo(ca *certs.Authority, m member, dir string) bool {
-	chain, err := certs.Read(m.CertIn(dir))
-	return err == nil && ca.HasIssued(chain[0])
+	// A node starts with a file whose later blocks are damaged, so it must still get its lists.
+	chain, _ := certs.Read(m.CertIn(dir))
+	return len(chain) > 0 && ca.HasIssued(chain[0])
 }
 
 // obstacleToList says why a node's folder must keep its revocation list, or returns "".
