@@ -133,6 +133,9 @@ func TestDocumentedScenarioCommandsSucceed(t *testing.T) {
 		lines = append(lines, synodCommandsIn(readDocument(t, name))...)
 	}
 	lines = slices.DeleteFunc(lines, func(l string) bool { return !selfContained.MatchString(l) })
+	// This binary embeds the released page. TestSavedPageShowsItsTextsAsTextWithoutScripts in
+	// playground/tests runs `link --html` with the current one.
+	lines = slices.DeleteFunc(lines, func(l string) bool { return strings.Contains(l, "--html") })
 	slices.Sort(lines)
 	require.Greater(t, len(lines), 10)
 	for _, line := range slices.Compact(lines) {
@@ -146,9 +149,6 @@ func TestDocumentedScenarioCommandsSucceed(t *testing.T) {
 			c := synod(t.Context(), strings.Fields(line)...)
 			c.Stderr = &log
 			out, err := c.Output()
-			if strings.Contains(log.String(), "too old to be saved as one file") {
-				t.Skip("this binary embeds the released page; playground/tests runs the command")
-			}
 			require.NotEmpty(t, out, "%v: %s", err, &log)
 			code := c.ProcessState.ExitCode()
 			// The manual uses these flags to show how to find a violation, so those commands may
