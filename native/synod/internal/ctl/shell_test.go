@@ -1,0 +1,3 @@
+package ctl
+
+import _ "github.com/synodlab/synod/.ci/testenv" // hides the settings of the shell

@@ -1,0 +1,3 @@
+package remote
+
+import _ "github.com/synodlab/synod/.ci/testenv" // hides the settings of the shell
