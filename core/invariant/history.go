@@ -218,7 +218,8 @@ func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxo
 // noteRecordDurable records that the log record w is durable on disk d. If the votes in w complete
 // a quorum, it marks their slots as chosen.
 func (c *Checker) noteRecordDurable(d *replicaState, w *pendingLogRecord) {
-	if w.ballot == 0 {
+	// A snapshot promises nothing. Native nodes keep their feature level in its ballot field.
+	if w.ballot == 0 || w.kind == paxos.Snapshot {
 		return
 	}
 	d.promised = max(d.promised, w.ballot)
