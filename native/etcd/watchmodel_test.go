@@ -38,7 +38,7 @@ type modelClient struct {
 
 type modelWatch struct {
 	*pb.WatchCreateRequest
-	next      int64 // the client has been told of everything before this revision
+	next      int64 // the client has received all events before this revision
 	fragments []*mvccpb.Event
 	canceled  bool // by the client
 }
