@@ -133,7 +133,7 @@ func (r *Replica) Vouch() Ballot {
 
 // ReadFor returns a read index for the given incarnation of node n, whose [Replica.Vouch] returned
 // vouched. It needs no messages, and does not change the replica. If ok is false, confirm the reads
-// with [Replica.Read] instead.
+// with [Replica.Read] instead. Node n may answer the reads once it has executed the index.
 //
 // Unlike an index in Output.Reads, this one may not be chosen yet, and a later leader may leave its
 // slot empty. Node n must therefore ask again if its Ballot differs from vouched before its Prefix

@@ -15,6 +15,13 @@ import (
 // and picks each event at random from those that an `explore` line allows. It has no model, merges
 // no states and leaves out no kind of message, so it shares no shortcut with the search. It can
 // miss a violation, but any violation that it finds is real.
+//
+// The soak applies it to these searches:
+//
+//   - Every pair of options of paxos and textbook on one and two acceptors, and a sample on three,
+//     with and without a crash and `messages once`.
+//   - Random scenarios with other roles, steps and bounds, and the library's searches.
+//   - Elections in both logs, and the production core with one command, election and crash.
 
 // A refutation is a run within the bounds of a search that violates a property.
 type refutation struct {

@@ -52,11 +52,11 @@ func flagTable(c *cobra.Command, shared string, lastRows map[string]string) (tex
 			lastRows[f.Name] = row
 		}
 	})
-	if len(repeated) > 0 {
-		text += tableRow(strings.Join(repeated, ", "), "As above.")
-	}
 	if text != "" {
 		text = flagTableHeader + text
+	}
+	if len(repeated) > 0 {
+		text += "\nFlags as above: " + strings.Join(repeated, ", ") + "\n"
 	}
 	if connects {
 		text += "\nIt takes the [connection flags](cluster-commands.md#connection-flags).\n"
@@ -68,7 +68,8 @@ func usageOf(c *cobra.Command) string { return strings.Replace(c.UseLine(), " [f
 
 func commandSections(c *cobra.Command, shared string, lastRows map[string]string) string {
 	text := fmt.Sprintf("\n## %s\n\n%s\n", c.CommandPath(), sentence(c.Short))
-	if !c.HasSubCommands() {
+	// Without arguments, the usage would only repeat the heading.
+	if !c.HasSubCommands() && usageOf(c) != c.CommandPath() {
 		text += textBlock(usageOf(c))
 	}
 	if c.Example != "" {

@@ -30,6 +30,7 @@ and adapts the remedy to the state of the cluster.
 
 To *start a node empty*, %s.
 To *replace its disk*, do that, and run %s.
+To *free space in the store*, %s.
 
 | Name | Severity | Effects | Message | Remedy |
 |---|---|---|---|---|
@@ -40,9 +41,17 @@ func TestReferenceListsEveryCondition(t *testing.T) {
 	replaceDisk := strings.TrimPrefix(health.LostRecords.New().Do, "stop it, ")
 	startEmpty, command, found := strings.Cut(replaceDisk, ", and run ")
 	require.True(t, found, replaceDisk)
-	shorten := strings.NewReplacer(replaceDisk, "*replace its disk*",
-		startEmpty, "*start it empty*", "stop it, "+replaceDisk, "stop it, and *replace its disk*")
-	text := fmt.Sprintf(strings.ReplaceAll(conditionsIntroduction, "~", "`"), startEmpty, command)
+	freeSpace, prevent, found := strings.Cut(health.StoreNearlyFull.New().Do, ". ")
+	require.True(t, found, freeSpace)
+	shorten := strings.NewReplacer(
+		replaceDisk, "*replace its disk*",
+		startEmpty, "*start it empty*",
+		"stop it, "+replaceDisk, "stop it, and *replace its disk*",
+		freeSpace, "*Free space in the store*",
+		". "+prevent, "",
+	)
+	text := fmt.Sprintf(strings.ReplaceAll(conditionsIntroduction, "~", "`"),
+		startEmpty, command, freeSpace+". "+prevent)
 	sentence := func(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
 	firstWithRemedy := map[string]string{}
 	for _, k := range health.Table {

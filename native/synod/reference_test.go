@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -61,8 +62,32 @@ func TestReferenceListsEveryStatement(t *testing.T) {
 	checkReference(t, "statements.md", text)
 }
 
-// repeatableText matches the description of an option, or a list of checks, in its second group.
-var repeatableText = regexp.MustCompile(`(?m)^(    \S+=\S+ +|  checks )(.*)$`)
+// repeatableText matches the description of an option, or a long list, in its second group.
+var repeatableText = regexp.MustCompile(
+	`(?m)^(    \S+=\S+ +|  checks |  messages |  rows )(\S+ \S+ \S+ .*)$`)
+
+// joinLines turns the consecutive lines that begin with a label into one list.
+func joinLines(details, label string) string {
+	prefix := "\n  " + label + " "
+	lines := regexp.MustCompile(`(?m)^  ` + label + ` .*(` + prefix + `.*)*`)
+	return lines.ReplaceAllStringFunc(details, func(list string) string {
+		list = strings.ReplaceAll(list, prefix, " ")
+		return strings.Replace(list, label, label+"s", 1)
+	})
+}
+
+// aliasedLine matches a message or a variable, its name, and the names that the sources give it.
+var aliasedLine = regexp.MustCompile(`(?m)^(  (\w+ [\w-]+).*?)   ((?:karp|lin|eth): .*)$`)
+
+// splitAliases removes the sources' names from the protocols, and lists each of them once.
+func splitAliases(protocols string) (rest, aliases string) {
+	var lines []string
+	for _, m := range aliasedLine.FindAllStringSubmatch(protocols, -1) {
+		lines = append(lines, fmt.Sprintf("  %-20s%s", m[2], m[3]))
+	}
+	slices.Sort(lines)
+	return aliasedLine.ReplaceAllString(protocols, "$1"), strings.Join(slices.Compact(lines), "\n")
+}
 
 // referToEarlierProtocols replaces each such text with the name of the protocol that had it first.
 func referToEarlierProtocols(name, details string, firstWithText map[string]string) string {
@@ -82,26 +107,20 @@ func TestReferenceListsEveryProtocol(t *testing.T) {
 	require.Zero(t, code, log)
 	text := "# Protocols for scenarios\n\n`synod protocols` prints this list. Each protocol " +
 		"begins with its options, which you can add to\na scenario's `protocol` line. Its " +
-		"messages, state variables (`row`), timers and\n" +
+		"messages, state variables (`rows`), timers and\n" +
 		"[properties](statements.md#properties) (`checks`) follow. An ID such as B-14 names a " +
-		"scenario,\nwhich `synod run B-14` explains. The names that the sources give a " +
-		"message or variable,\nas in `karp: Q1`, are listed only where it first appears.\n"
-	aliases, seen := regexp.MustCompile(`(?m)   (karp|lin|eth): .*$`), map[string]bool{}
-	out = aliases.ReplaceAllStringFunc(out, func(names string) string {
-		if seen[names] {
-			return ""
-		}
-		seen[names] = true
-		return names
-	})
+		"scenario,\nwhich `synod run B-14` explains.\n"
+	out, aliases := splitAliases(out)
 	firstWithText := map[string]string{}
 	for section := range strings.SplitSeq(strings.TrimSpace(out), "\n\n") {
 		heading, details, _ := strings.Cut(section, "\n")
 		name, title, found := strings.Cut(heading, " — ")
 		require.True(t, found, heading)
+		details = joinLines(joinLines(details, "message"), "row")
 		text += "\n## " + name + "\n\n" + strings.Join(strings.Fields(title), " ") + ".\n" +
 			textBlock(referToEarlierProtocols(name, details, firstWithText))
 	}
+	text += "\n## Names in the sources\n" + textBlock(aliases)
 	checkReference(t, "protocols.md", text)
 }
 

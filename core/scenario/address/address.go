@@ -6,6 +6,16 @@
 //
 //	#s=1.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
 //
+// TEXT is the scenario, compressed with raw deflate. The other fields have these meanings:
+//
+//	at                  The event to show, counting from 0. The value -1 shows the initial state.
+//	run, case, control  The run, case and protocol variant, if the scenario defines several.
+//	view                The tab, picture, notation and level of detail to show.
+//	h                   The first eight digits of the trace's hash. The page warns if it differs.
+//
+// A lesson's link has `l` in place of `s`, although its checksum is computed with `s`. Its TEXT is
+// the Markdown, and `case` is the page, counting from 0.
+//
 // TEXT is base64url, which contains no spaces, brackets or full stops. Wrapped lines can therefore
 // be joined, and punctuation after the link can be removed, without guessing. The fields that
 // select the run (run, case and control) are parsed strictly, so that a damaged link is rejected

@@ -9,6 +9,21 @@ import (
 
 // This file states when a set of running, connected nodes must make progress. It is the statement
 // in core/docs/guarantees.md, evaluated on the state of the model rather than by a replica.
+//
+// To decide whether a replica can recover a slot, take those of these nodes that have not lost
+// their vote in that slot. If the replica has lost its own vote, add it anyway, provided that a
+// voter among those nodes has a vote at the lost vote's ballot or a higher one. The replica can
+// recover the slot if the resulting nodes overlap every accept quorum.
+//
+// Only the disks that a configuration lists count as its voters. A replica does not count while it
+// is fetching chosen entries that its disk has lost.
+//
+// A witness may know that a slot is chosen although no running replica does. It then counts only
+// if the replicas can catch up from it. For each such slot, the witness must still store its vote,
+// and some replica must meet two conditions:
+//
+//   - The replica has not lost a vote in that slot with a higher ballot than the witness's vote.
+//   - Every accept quorum includes that replica or the witness.
 
 // An Outlook says how much the cluster's state lets a set of nodes achieve.
 type Outlook uint8
