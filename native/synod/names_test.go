@@ -97,6 +97,9 @@ func TestCommandsWaitForSlowLookupsUnlessATimeoutIsSet(t *testing.T) {
 		"backup saved", "ctl endpoint status -w json", "get greeting --command-timeout 1h"} {
 		script += withSlowLookups + "synod " + command + " & waiting+=($!)\n"
 	}
+	// The quick answer at an IP address must not cut the other lookups short.
+	script += withSlowLookups + "synod ctl endpoint status " +
+		"--endpoint https://127.0.0.1:4100,https://n2.test:4200 & waiting+=($!)\n"
 	// This command also fails during an election, which a busy machine can cause.
 	status := withSlowLookups + "synod status"
 	script += "(" + status + " || " + status + ") & waiting+=($!)\n"

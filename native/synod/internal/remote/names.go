@@ -22,6 +22,9 @@ var names lookup.Names
 // connectTimeout limits a TCP connection, as gRPC does by default. Most callers give up sooner.
 const connectTimeout = 20 * time.Second
 
+// nameServerFailover allows for two silent name servers, for each of which a resolver waits 5 s.
+const nameServerFailover = 11 * time.Second
+
 // Dial opens a direct TCP connection, and reuses the answer of a slow lookup. It ignores the
 // network, which an http.Transport passes.
 func Dial(ctx context.Context, _, address string) (net.Conn, error) {
@@ -79,8 +82,7 @@ func (f *Flags) AwaitLookups(ctx context.Context) []error {
 	return slices.DeleteFunc(failures, func(err error) bool { return err == nil })
 }
 
-// AwaitLookupsBriefly is like AwaitLookups, but once a node answers, it waits only as long again as
-// the successful lookups have taken.
+// AwaitLookupsBriefly is like AwaitLookups, but once a node answers, it waits only for lookupGrace.
 func (f *Flags) AwaitLookupsBriefly(ctx context.Context) []error {
 	ctx, giveUp := context.WithCancel(ctx)
 	var search sync.WaitGroup
@@ -93,10 +95,19 @@ func (f *Flags) AwaitLookupsBriefly(ctx context.Context) []error {
 		case <-time.After(probeGrace):
 		}
 		if node, _ := f.FindNode(ctx, DialTimeout, RequestTimeout); node.Reach > ReachedNothing {
-			time.AfterFunc(names.Longest(), giveUp)
+			time.AfterFunc(lookupGrace(node.Endpoint), giveUp)
 		}
 	})
 	return f.AwaitLookups(ctx)
+}
+
+// lookupGrace returns how much longer the other names may take once an endpoint has answered.
+func lookupGrace(answered string) time.Duration {
+	// This endpoint needed no name server, so it has not shown how fast those are.
+	if host := hostToLookUp(answered); host == "" || host == "localhost" || net.ParseIP(host) != nil {
+		return max(names.Longest(), nameServerFailover)
+	}
+	return names.Longest()
 }
 
 // SlowAnswer returns the IP addresses of a host if AwaitLookup has just found them, but slowly.
