@@ -232,7 +232,7 @@ func (s *Search) summaryText() string {
 	case s.Full != "":
 		return "not complete: there are too many " + s.Full
 	case s.Complete() && !s.isConclusive():
-		return "inconclusive: `" + syntax.UnknownSearchBound(s.Explore) + "` is not a bound, so it was searched as two more values (if they are values, list the number first)"
+		return "inconclusive: `" + syntax.UnknownSearchBound(s.Explore) + "` is not a bound of this protocol, so it was searched as two more values (if they are values, list the number first)"
 	case s.Complete() && len(s.reachabilityClaims) > 0:
 		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete() && len(s.modelConfig.Goals) == 0:
