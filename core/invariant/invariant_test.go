@@ -88,6 +88,13 @@ func TestEmptyAcceptedMessageImpliesNoPromise(t *testing.T) {
 	require.Empty(t, c.Violation())
 }
 
+func TestSnapshotImpliesNoPromise(t *testing.T) {
+	c := newCluster(t)
+	c.Replayed(diskID(2), &paxos.Record{Kind: paxos.Snapshot, Ballot: secondBallot})
+	c.Started(diskID(2), c.replicas[2])
+	require.Empty(t, c.Violation())
+}
+
 func TestCheckerNamesTheInvariantThatEachFaultViolates(t *testing.T) {
 	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(diskID(n), &m) }
 	for name, test := range map[string]struct {
