@@ -1,0 +1,12 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.ShortByDefault()
+	m.Run()
+}
