@@ -45,12 +45,13 @@ func Slow(t testing.TB) {
 }
 
 // ShortByDefault selects short mode for a plain `go test`, whose limit of ten minutes the slow
-// tests of a large package could exceed. They still run with -run, or with another -timeout, as the
-// Makefile gives. Call it in TestMain.
+// tests of a large package could exceed. They still run with -run, -bench or SYNOD_SOAK, or with
+// another -timeout, as the Makefile gives. Call it in TestMain.
 func ShortByDefault() {
 	flag.Parse()
 	value := func(name string) flag.Value { return flag.Lookup("test." + name).Value }
-	if value("run").String() == "" && value("timeout").String() == "10m0s" {
+	isSelected := value("run").String() != "" || value("bench").String() != ""
+	if !isSelected && os.Getenv("SYNOD_SOAK") == "" && value("timeout").String() == "10m0s" {
 		_ = value("short").Set("true") // a boolean flag accepts this
 	}
 }

@@ -35,6 +35,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	testenv.ShortByDefault()
 	if soak { // if SYNOD_SOAK is set, tests must not be skipped, as in CI
 		os.Setenv("CI", "true")
 	}
