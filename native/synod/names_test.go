@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -97,9 +98,6 @@ func TestCommandsWaitForSlowLookupsUnlessATimeoutIsSet(t *testing.T) {
 		"backup saved", "ctl endpoint status -w json", "get greeting --command-timeout 1h"} {
 		script += withSlowLookups + "synod " + command + " & waiting+=($!)\n"
 	}
-	// The quick answer at an IP address must not cut the other lookups short.
-	script += withSlowLookups + "synod ctl endpoint status " +
-		"--endpoint https://127.0.0.1:4100,https://n2.test:4200 & waiting+=($!)\n"
 	// This command also fails during an election, which a busy machine can cause.
 	status := withSlowLookups + "synod status"
 	script += "(" + status + " || " + status + ") & waiting+=($!)\n"
@@ -110,6 +108,29 @@ func TestCommandsWaitForSlowLookupsUnlessATimeoutIsSet(t *testing.T) {
 	const hanging = "! timeout 20 env " + lookupDelayEnv + "=1h synod get greeting "
 	for _, flag := range []string{"--dial-timeout 1s", "--command-timeout 1s"} {
 		require.Contains(t, r.inShell(hanging+flag+" 2>&1"), "lookup n1.test: no answer")
+	}
+}
+
+func TestEndpointWithoutALookupDoesNotCutSlowLookupsShort(t *testing.T) {
+	r := newNamedCluster(t)
+	r.startNamed(withFastLookups, 1, 2, 3)
+	r.awaitInShell(withFastLookups + "synod status")
+	r.inShell("echo 127.0.0.1 n1.test > /etc/hosts")
+
+	var commands []string
+	for _, quick := range []string{"https://127.0.0.1:4100", "https://n1.test:4100"} {
+		commands = append(commands, "status --endpoint "+quick,
+			"ctl endpoint status --endpoint "+quick+",https://n2.test:4200")
+	}
+	script := ""
+	for i, command := range commands {
+		script += fmt.Sprintf("%ssynod %s >out%d 2>&1 &\n", withSlowLookups, command, i)
+	}
+	r.inShell(script + "wait")
+	for i, command := range commands {
+		out := r.inShell(fmt.Sprint("cat out", i))
+		assert.Contains(t, out, "n2.test", command)
+		assert.NotRegexp(t, "lookup n[23]|Failed to get", out, command)
 	}
 }
 

@@ -7,6 +7,7 @@ package lookup
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"sync"
@@ -138,6 +139,23 @@ func Fresh(ctx context.Context, host string) ([]string, error) {
 		addresses = append(addresses, address.String())
 	}
 	return addresses, err
+}
+
+// NeedsNameServer reports whether a host is a name that this machine cannot look up by itself, as
+// it can those in /etc/hosts.
+func NeedsNameServer(host string) bool {
+	// Windows knows localhost, although its hosts file does not list it.
+	if !isName(host) || host == "localhost" {
+		return false
+	}
+	offline := net.Resolver{
+		PreferGo: true,
+		Dial: func(context.Context, string, string) (net.Conn, error) {
+			return nil, errors.ErrUnsupported
+		},
+	}
+	_, err := offline.LookupHost(context.Background(), host)
+	return err != nil
 }
 
 // isName reports whether a host needs a lookup. An empty host stands for this machine.

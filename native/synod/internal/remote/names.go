@@ -19,6 +19,12 @@ import (
 // names is shared by all connections of a command, so that it waits for a slow lookup only once.
 var names lookup.Names
 
+// nameServerAnswered is closed once a lookup has shown how long the name servers need.
+var (
+	nameServerAnswered   = make(chan struct{})
+	noteNameServerAnswer = sync.OnceFunc(func() { close(nameServerAnswered) })
+)
+
 // connectTimeout limits a TCP connection, as gRPC does by default. Most callers give up sooner.
 const connectTimeout = 20 * time.Second
 
@@ -59,16 +65,39 @@ func hostToLookUp(endpoint string) string {
 func (f *Flags) AwaitLookup(ctx context.Context, endpoint string) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(f.LookupLimit, lookup.Timeout))
 	defer cancel()
-	_, err := names.Resolve(ctx, hostToLookUp(endpoint))
+	host := hostToLookUp(endpoint)
+	_, err := names.Resolve(ctx, host)
+	if err == nil && lookup.NeedsNameServer(host) {
+		noteNameServerAnswer()
+	}
 	return err
 }
 
-// awaitOtherLookup is like AwaitLookup once some node has answered. That has shown how long the
-// name servers need, so a name that takes longer by more than limit is probably down with its site.
-func (f *Flags) awaitOtherLookup(ctx context.Context, endpoint string, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, names.Longest()+limit)
-	defer cancel()
+// awaitOtherLookup is like AwaitLookup once some node has answered. It gives up on an overdue name.
+func (f *Flags) awaitOtherLookup(ctx context.Context, endpoint string, margin time.Duration) error {
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	go func() {
+		waitUntilOverdue(ctx, margin)
+		giveUp()
+	}()
 	return f.AwaitLookup(ctx, endpoint)
+}
+
+// waitUntilOverdue waits as long as the name servers need, and then for a margin. A name that takes
+// even longer is probably down with its site.
+func waitUntilOverdue(ctx context.Context, margin time.Duration) {
+	// A node that was reached without a name server has not shown how fast those are.
+	select {
+	case <-nameServerAnswered:
+	case <-time.After(nameServerFailover):
+	case <-ctx.Done():
+	}
+
+	select {
+	case <-time.After(names.Longest() + margin):
+	case <-ctx.Done():
+	}
 }
 
 // AwaitLookups calls AwaitLookup for all endpoints at once, and returns the failures.
@@ -82,7 +111,7 @@ func (f *Flags) AwaitLookups(ctx context.Context) []error {
 	return slices.DeleteFunc(failures, func(err error) bool { return err == nil })
 }
 
-// AwaitLookupsBriefly is like AwaitLookups, but once a node answers, it waits only for lookupGrace.
+// AwaitLookupsBriefly is like AwaitLookups, but gives up on overdue names once a node answers.
 func (f *Flags) AwaitLookupsBriefly(ctx context.Context) []error {
 	ctx, giveUp := context.WithCancel(ctx)
 	var search sync.WaitGroup
@@ -95,19 +124,11 @@ func (f *Flags) AwaitLookupsBriefly(ctx context.Context) []error {
 		case <-time.After(probeGrace):
 		}
 		if node, _ := f.FindNode(ctx, DialTimeout, RequestTimeout); node.Reach > ReachedNothing {
-			time.AfterFunc(lookupGrace(node.Endpoint), giveUp)
+			waitUntilOverdue(ctx, probeGrace)
+			giveUp()
 		}
 	})
 	return f.AwaitLookups(ctx)
-}
-
-// lookupGrace returns how much longer the other names may take once an endpoint has answered.
-func lookupGrace(answered string) time.Duration {
-	// This endpoint needed no name server, so it has not shown how fast those are.
-	if host := hostToLookUp(answered); host == "" || host == "localhost" || net.ParseIP(host) != nil {
-		return max(names.Longest(), nameServerFailover)
-	}
-	return names.Longest()
 }
 
 // SlowAnswer returns the IP addresses of a host if AwaitLookup has just found them, but slowly.
