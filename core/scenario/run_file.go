@@ -247,6 +247,7 @@ func (fr *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	}
 
 	for _, s := range r.searches {
+		s.release()
 		fr.totalSearchStates += s.Result.Distinct
 		if s.confirmation != nil {
 			fr.totalSearchStates += s.confirmation.Result.Distinct

@@ -295,11 +295,7 @@ func (s *Search) satisfiedPropertiesText() (text string) {
 
 // vacuousProperties returns the checks that had nothing to check in any state.
 func (s *Search) vacuousProperties() []string {
-	last := s.lastSearch()
-	if last.model == nil {
-		return last.modelConfig.Goals
-	}
-	return last.model.Broken(last.model.Moot())
+	return s.summarizeModel().vacuousProperties
 }
 
 // Judged describes which checks a complete search verified. It returns "" if the search is
