@@ -62,7 +62,7 @@ func SendMemberRequest(ctx context.Context, t *Flags, endpoint string,
 }
 
 // QueryNode asks one node for its member list and its own state, after FindNode has found some
-// node. The limit applies to the lookup of its name, and then again to the request.
+// node. The limit is the margin for the lookup of its name, and then applies to the request.
 func (f *Flags) QueryNode(ctx context.Context, address string,
 	limit time.Duration) (*adminapi.MemberAnswer, error) {
 	if err := f.awaitOtherLookup(ctx, address, limit); err != nil {

@@ -2,6 +2,7 @@
 
 import type * as api from "@synodlab/synod";
 import { reason } from "../error";
+import { ATTEMPT_MS } from "./address";
 import { checkMessage } from "./chores";
 import { explainVersions } from "./guest";
 import type { Member } from "./member";
@@ -13,6 +14,8 @@ const NEW_STORAGE = "the replica does not vote yet, because its storage is new";
 const RECOVERY_ADVICE =
   "if two replicas keep reporting this, call recover(node) with the number of the third; " +
   "commands that only those two had stored are lost";
+const UNSETTLED =
+  "the group is still adding a new object, and may not survive another failure yet";
 const ADDED_FIELD = 'if the machine has a new field, see "Adding a field" in wasm/docs/go.md';
 
 export interface Report extends Omit<api.ReplicaStatus, "node" | "object" | "reachable"> {
@@ -38,6 +41,13 @@ async function examine({ requests, state, peers }: Member): Promise<void> {
   await requests.until(done, () => undefined).catch(() => undefined);
 }
 
+/** After waking, a replica must hear its peers again to know that its configuration is settled. */
+async function awaitSettled(member: Member, deadline: number): Promise<void> {
+  const done = () => member.status.settled === member.status.era || Date.now() >= deadline;
+  // The report says so if the configuration remains unsettled.
+  await member.requests.until(done, () => undefined).catch(() => undefined);
+}
+
 /** Digests cannot show where a guest's states differ, but its stored snapshot often can. */
 function explainDifference({ code, store }: Site): string[] {
   if (!code.guest) return [];
@@ -52,6 +62,7 @@ function explainDifference({ code, store }: Site): string[] {
 }
 
 export async function report(site: Site, hint: Paths): Promise<Report> {
+  const deadline = Date.now() + ATTEMPT_MS;
   const classVersion = site.code.version;
   const problems = new Set<string>();
   const note = (error: unknown) => {
@@ -61,6 +72,7 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   const member = await site.wake(hint).catch(note);
   if (!member) return { classVersion, problems: [...problems] };
   const current = await examine(member).then(() => true, note);
+  if (current && member.status.votes) await awaitSettled(member, deadline);
   const { state, status } = member;
   const { role, votes, era, settled, voters } = status;
   const { version, moving, paths } = state.machine.ledger;
@@ -70,6 +82,8 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   if (state.logFullError) note(state.logFullError);
   // A replica that reaches a majority gets its vote without help.
   if (!votes) note(current ? NEW_STORAGE : `${NEW_STORAGE}; ${RECOVERY_ADVICE}`);
+  // A new object's vote does not count in the slots that remain of the old configuration.
+  else if (current && settled !== era) note(UNSETTLED);
   if (moving === site.node) {
     const call = `move(${moving}, "${paths[moving]!.at(-1)}")`;
     note(`the replica's move has not finished; call ${call} to finish it`);

@@ -19,6 +19,23 @@ scenario("status names the replica that is unreachable", V1, async (rig, p) => {
   );
 });
 
+for (const lost of NODES)
+  scenario(`status is clean only once the new object ${lost} counts`, V1, async (rig, p) => {
+    await rig.group.propose(add("a"));
+    await p.sleep(QUIET_MS);
+    rig.object(lost).wipe();
+    // On slow links, the change of voters takes longer than a call.
+    const { bytesPerMs } = p.network;
+    p.network.bytesPerMs = 5;
+    assert.notEqual(await rig.problems(), "");
+    p.network.bytesPerMs = bytesPerMs;
+    for (let calls = 0; await rig.problems(); calls++) assert.ok(calls < 20);
+
+    rig.deploy(V1);
+    rig.object((lost + 1) % NODES.length).wipe();
+    assert.equal(await rig.group.propose(add("b")), 2);
+  });
+
 scenario("a backup carries the state, timers and keys into a new group", V1, async (rig, p) => {
   const items = [new Map([[1n, new Date(1)]]), "😀".repeat(15_000), "€".repeat(21_000)];
   for (const [i, item] of items.entries()) await rig.group.propose(add(item), { key: `${i}` });
