@@ -322,7 +322,7 @@ soak: mutants mutants-sim soak-tests soak-clients soak-faults soak-containers so
 soak-tests: export SYNOD_SOAK := 1
 # These tests would take ten times as long with the race detector, or miss their clients' deadlines.
 soak-tests: heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts|Alerts|WhicheverCallFails
-soak-tests: heavy := $(heavy)|RaisedSizeLimits
+soak-tests: heavy := $(heavy)|RaisedSizeLimits|BurstOfLargeRequests|TooFarBehindTheWitness
 soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
