@@ -141,8 +141,8 @@ func Fresh(ctx context.Context, host string) ([]string, error) {
 	return addresses, err
 }
 
-// NeedsNameServer reports whether a host is a name that this machine cannot look up by itself, as
-// it can those in /etc/hosts.
+// NeedsNameServer reports whether looking up a host requires a name server. IP addresses and the
+// names in /etc/hosts do not.
 func NeedsNameServer(host string) bool {
 	// Windows knows localhost, although its hosts file does not list it.
 	if !isName(host) || host == "localhost" {

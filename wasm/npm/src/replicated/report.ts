@@ -82,7 +82,7 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   if (state.logFullError) note(state.logFullError);
   // A replica that reaches a majority gets its vote without help.
   if (!votes) note(current ? NEW_STORAGE : `${NEW_STORAGE}; ${RECOVERY_ADVICE}`);
-  // A new object's vote does not count in the slots that remain of the old configuration.
+  // A new object's vote does not count in the old configuration's remaining slots.
   else if (current && settled !== era) note(UNSETTLED);
   if (moving === site.node) {
     const call = `move(${moving}, "${paths[moving]!.at(-1)}")`;
