@@ -137,6 +137,9 @@ func (c *cluster) stop(id paxos.NodeID) {
 	require.NoError(c.t, c.nodes[id].Close())
 	require.NoError(c.t, c.servers[id].Close())
 	delete(c.nodes, id)
+	// Package testing keeps the cluster until the last test ends, and the server refers to the
+	// node, whose queues are large.
+	delete(c.servers, id)
 	if !c.expectDivergence {
 		require.NotContains(c.t, c.logs[id].String(), lostRecordsMessage)
 		require.NotContains(c.t, c.logs[id].String(), divergenceMessage)

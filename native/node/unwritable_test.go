@@ -35,6 +35,7 @@ func (c *cluster) stopUnwritable(id paxos.NodeID) {
 	require.Error(c.t, c.nodes[id].Close())
 	require.NoError(c.t, c.servers[id].Close())
 	delete(c.nodes, id)
+	delete(c.servers, id)
 }
 
 // deleteDir removes a directory at once. A running node could add a file during os.RemoveAll.
