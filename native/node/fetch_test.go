@@ -21,14 +21,7 @@ func TestSnapshotFetchBacksOffWhenStoringFails(t *testing.T) {
 	c.stop(away)
 	last := uint64(c.nodes[leader].Status().Applied)
 	c.fill(leader, 0, 400)
-	c.eventually("the others to have released what it lacks", func() bool {
-		for id := range c.nodes {
-			if c.firstRecord(id) <= last+50 {
-				return false
-			}
-		}
-		return true
-	})
+	c.writeUntilLogsRelease(leader, last+50)
 	// A non-empty directory with the file's name makes writing the file fail.
 	obstacle := filepath.Join(c.dir(away), "snapshot.part")
 	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700))

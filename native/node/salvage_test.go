@@ -172,7 +172,7 @@ func TestNodeThatLostItsSnapshotsFetchesOneFromAPeer(t *testing.T) {
 	c := newCluster(t, 3, frequentSnapshots)
 	c.startAll()
 	c.fill(1, 0, 300)
-	c.eventually("the log to be released", func() bool { return c.firstRecord(3) > 1 })
+	c.writeUntilLogsRelease(1, 1)
 	c.stop(3)
 	for _, name := range c.snapshotFiles(3) {
 		damageFile(t, name)
@@ -217,9 +217,7 @@ func TestLargeStoreIsFreedFromMemoryBeforeASnapshotIsLoaded(t *testing.T) {
 	c.stop(3)
 
 	c.fill(1, 10, 300)
-	c.eventually("the logs to be released", func() bool {
-		return c.firstRecord(1) > 50 && c.firstRecord(2) > 50
-	})
+	c.writeUntilLogsRelease(1, 50)
 	c.start(3)
 	c.awaitLog(3, "a snapshot was installed")
 	c.awaitSameState()

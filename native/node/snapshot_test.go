@@ -31,9 +31,20 @@ func (c *cluster) fill(id paxos.NodeID, from, count int) {
 	}
 }
 
-// firstRecord is the number of the oldest record in a node's log.
-func (c *cluster) firstRecord(id paxos.NodeID) uint64 {
-	return c.nodes[id].engine.LogStatus().First
+// writeUntilLogsRelease rewrites fill's first key through one node, until no running node's log has
+// the given record. Waiting is not enough, because a log is kept back to the older snapshot. If
+// that one was slow to write, it covers little, and only more writes replace it.
+func (c *cluster) writeUntilLogsRelease(id paxos.NodeID, record uint64) {
+	c.t.Helper()
+	c.eventually("the logs to be released", func() bool {
+		for _, n := range c.nodes {
+			if n.engine.LogStatus().First <= record {
+				c.fill(id, 0, 1)
+				return false
+			}
+		}
+		return true
+	})
 }
 
 func (c *cluster) snapshotFiles(id paxos.NodeID) []string {
@@ -50,14 +61,7 @@ func TestSnapshotsTruncateTheLogAndAreLoadedAtRestart(t *testing.T) {
 	leader := c.leader()
 	for round := range 3 {
 		c.fill(leader, 200*round, 200)
-		c.eventually("all logs to be released", func() bool {
-			for id := range c.peers {
-				if c.firstRecord(id) <= uint64(1+20*round) {
-					return false
-				}
-			}
-			return true
-		})
+		c.writeUntilLogsRelease(leader, uint64(1+20*round))
 		for id := range c.peers {
 			c.stop(id)
 			c.start(id)
@@ -85,14 +89,7 @@ func TestNodeBehindTheTruncatedLogGetsASnapshot(t *testing.T) {
 	c.stop(away)
 	last := uint64(c.nodes[leader].Status().Applied)
 	c.fill(leader, 20, 400)
-	c.eventually("the others to have released what it lacks", func() bool {
-		for id := range c.nodes {
-			if c.firstRecord(id) <= last+50 {
-				return false
-			}
-		}
-		return true
-	})
+	c.writeUntilLogsRelease(leader, last+50)
 	c.start(away)
 	c.awaitSameState()
 	c.awaitLog(away, "a snapshot was installed")
@@ -114,7 +111,7 @@ func TestNodeThatJoinsLateGetsASnapshotAndVotes(t *testing.T) {
 	c.startAll()
 	leader := c.leader()
 	c.fill(leader, 0, 400)
-	c.eventually("the log to be released", func() bool { return c.firstRecord(leader) > 100 })
+	c.writeUntilLogsRelease(leader, 100)
 	c.join(4)
 	c.changeMembers(leader, Change{Op: Add, Node: 4})
 	c.fill(leader, 1000, 200)
@@ -151,7 +148,7 @@ func TestDamagedSnapshotFallsBackToThePreviousOne(t *testing.T) {
 	})
 	c.start(1)
 	c.fill(1, 0, 200)
-	c.eventually("the log to be released", func() bool { return c.firstRecord(1) > 1 })
+	c.writeUntilLogsRelease(1, 1)
 	c.eventually("two snapshots", func() bool { return len(c.snapshotFiles(1)) == snapshot.Kept })
 	c.stop(1)
 	files := c.snapshotFiles(1)
@@ -239,7 +236,7 @@ func TestSnapshotThatCannotBeOpenedIsNotCalledDamaged(t *testing.T) {
 	})
 	c.start(1)
 	c.fill(1, 0, 200)
-	c.eventually("the log to be released", func() bool { return c.firstRecord(1) > 1 })
+	c.writeUntilLogsRelease(1, 1)
 	c.stop(1)
 
 	isSnapshot := func(c memfs.Call) bool { return strings.HasPrefix(c.File, "snap-") }
