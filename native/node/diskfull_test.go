@@ -53,11 +53,28 @@ func (c *cluster) execute(id paxos.NodeID, command []byte) (r kv.Response) {
 // fillDisks writes new keys until the disks are full, and returns the number of keys.
 func (c *cluster) fillDisks(id paxos.NodeID) (keys int) {
 	value := strings.Repeat("x", 4000)
+	measurements := map[*Node]uint64{}
 	for c.execute(id, put(fmt.Sprintf("fill/%04d", keys), value)).Code != kv.NoSpace {
 		keys++
 		require.Less(c.t, keys, 2000, "the disk is never full")
+		// The reserve is proportional to the size of a segment, which is tiny here. Unpaced writes
+		// would use it up whenever a measurement is a few milliseconds late.
+		if keys%5 == 0 {
+			c.awaitSpaceMeasurements(measurements)
+		}
 	}
 	return keys
+}
+
+// awaitSpaceMeasurements waits until each node has measured its free space more often than counts
+// says, and updates counts.
+func (c *cluster) awaitSpaceMeasurements(counts map[*Node]uint64) {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		count := &n.engine.Space().Measurements
+		c.eventually("a measurement of free space", func() bool { return count.Load() > counts[n] })
+		counts[n] = count.Load()
+	}
 }
 
 func deleteFillKeys() []byte {

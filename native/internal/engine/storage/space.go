@@ -26,6 +26,9 @@ const spaceCheckInterval = 100 * paxos.Time(time.Millisecond)
 //
 // Space also detects a stalled disk, and a directory that has vanished.
 type Space struct {
+	// Measurements counts the measurements that have taken effect. Any goroutine may read it.
+	Measurements atomic.Uint64
+
 	storage *Storage
 
 	measureAt           paxos.Time
@@ -263,6 +266,7 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 	sp.needsEarlyCleanup.Store(s.Journal.diskFull || sp.belowReserve.Load() ||
 		next < sp.nextSnapshotBytes+segment)
 	s.Log.KeepFree(s.Snapshots.bytesToReserve(free, sp.nextSnapshotBytes))
+	sp.Measurements.Add(1)
 	return nil
 }
 
