@@ -133,9 +133,6 @@ func TestDocumentedScenarioCommandsSucceed(t *testing.T) {
 		lines = append(lines, synodCommandsIn(readDocument(t, name))...)
 	}
 	lines = slices.DeleteFunc(lines, func(l string) bool { return !selfContained.MatchString(l) })
-	// This binary embeds the released page. TestSavedPageShowsItsTextsAsTextWithoutScripts in
-	// playground/tests runs `link --html` with the current one.
-	lines = slices.DeleteFunc(lines, func(l string) bool { return strings.Contains(l, "--html") })
 	slices.Sort(lines)
 	require.Greater(t, len(lines), 10)
 	for _, line := range slices.Compact(lines) {

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"net/url"
 	"strings"
@@ -35,13 +34,10 @@ func embeddedFile(site http.Handler, slot string) (string, error) {
 func fetch(site http.Handler, name string) ([]byte, error) {
 	r := response{header: http.Header{}, status: http.StatusOK}
 	site.ServeHTTP(&r, &http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/" + name}})
-	switch r.status {
-	case http.StatusOK:
-		return r.Bytes(), nil
-	case http.StatusNotFound:
-		return nil, fmt.Errorf("cannot read the page's %s: %w", name, fs.ErrNotExist)
+	if r.status != http.StatusOK {
+		return nil, fmt.Errorf("cannot read the page's %s: %s", name, r.Bytes())
 	}
-	return nil, fmt.Errorf("cannot read the page's %s: %s", name, r.Bytes())
+	return r.Bytes(), nil
 }
 
 // response is an http.ResponseWriter that keeps the response in memory.

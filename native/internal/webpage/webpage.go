@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"html"
-	"io/fs"
 	"net/http"
 	"regexp"
 	"strings"
@@ -17,12 +16,7 @@ const (
 	maxDiagramBytes = 400_000
 )
 
-var (
-	slotPattern = regexp.MustCompile(`\{\{[^{}]+\}\}`)
-
-	errOldPage = errors.New(
-		"the page in this build is too old to be saved as one file; build the command with `make`")
-)
+var slotPattern = regexp.MustCompile(`\{\{[^{}]+\}\}`)
 
 // Page is the content of a file. Its texts are plain text, and are shown where scripts do not run.
 type Page struct {
@@ -37,9 +31,6 @@ type Page struct {
 // HTML returns the file. It takes the template and the code from a handler of the playground.
 func (p *Page) HTML(site http.Handler) (string, error) {
 	template, err := fetch(site, templateFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", errOldPage
-	}
 	if err != nil {
 		return "", err
 	}

@@ -42,7 +42,7 @@ func TestLargeDiagramIsLeftOut(t *testing.T) {
 
 func TestIncompleteSiteIsAnError(t *testing.T) {
 	_, err := new(Page).HTML(http.NotFoundHandler())
-	require.ErrorIs(t, err, errOldPage)
+	require.ErrorContains(t, err, templateFile)
 	_, err = new(Page).HTML(siteWith("{{gzip synod.wasm 0}}"))
 	require.ErrorContains(t, err, "synod.wasm")
 }
