@@ -57,7 +57,7 @@ func (c *cluster) fillDisks(id paxos.NodeID) (keys int) {
 	for c.execute(id, put(fmt.Sprintf("fill/%04d", keys), value)).Code != kv.NoSpace {
 		keys++
 		require.Less(c.t, keys, 2000, "the disk is never full")
-		// The reserve is proportional to the size of a segment, which is tiny here. Unpaced writes
+		// Much of the reserve depends on the segment size, which is tiny here. Unpaced writes
 		// would use it up whenever a measurement is a few milliseconds late.
 		if keys%5 == 0 {
 			c.awaitSpaceMeasurements(measurements)
@@ -66,8 +66,8 @@ func (c *cluster) fillDisks(id paxos.NodeID) (keys int) {
 	return keys
 }
 
-// awaitSpaceMeasurements waits until each node has measured its free space more often than counts
-// says, and updates counts.
+// awaitSpaceMeasurements waits until each node has measured its free space since the previous call.
+// It keeps each node's number of measurements in counts.
 func (c *cluster) awaitSpaceMeasurements(counts map[*Node]uint64) {
 	c.t.Helper()
 	for _, n := range c.nodes {

@@ -31,9 +31,9 @@ func (c *cluster) fill(id paxos.NodeID, from, count int) {
 	}
 }
 
-// writeUntilLogsRelease rewrites fill's first key through one node, until no running node's log has
-// the given record. Waiting is not enough, because a log is kept back to the older snapshot. If
-// that one was slow to write, it covers little, and only more writes replace it.
+// writeUntilLogsRelease keeps overwriting a key until every running node has dropped the given
+// record from its log. Waiting is not enough, because the log is truncated only up to the older of
+// two snapshots, and an idle node may never take another snapshot.
 func (c *cluster) writeUntilLogsRelease(id paxos.NodeID, record uint64) {
 	c.t.Helper()
 	c.eventually("the logs to be released", func() bool {
