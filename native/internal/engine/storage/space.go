@@ -10,9 +10,13 @@ import (
 	"github.com/synodlab/synod/native/internal/health"
 )
 
-// spaceCheckInterval is the time between two measurements of the free space. Heavy writing triggers
-// a measurement sooner.
-const spaceCheckInterval = 100 * paxos.Time(time.Millisecond)
+const (
+	// spaceCheckInterval is the time between two measurements of the free space. Heavy writing
+	// triggers a measurement sooner.
+	spaceCheckInterval = 100 * paxos.Time(time.Millisecond)
+	// idleSpaceCheckInterval replaces spaceCheckInterval while nothing is written.
+	idleSpaceCheckInterval = paxos.Time(time.Second)
+)
 
 // Space monitors free disk space, and reserves enough for a snapshot of the current state and one
 // more log segment. Without a snapshot, neither the log nor deleted data can be removed, so clients
@@ -185,9 +189,7 @@ func (sp *Space) checkDiskHealth() {
 	}
 	sp.updateDiskFullFlag()
 
-	appended := j.appendedBytes - sp.logBytesAtLastCheck
-	recent := now < sp.measureAt && appended < sp.storage.cfg.SegmentBytes/16
-	if sp.measureJob.Running() || sp.storage.shutdown.checksDirectory() || recent {
+	if sp.measureJob.Running() || sp.storage.shutdown.checksDirectory() || !sp.isMeasurementDue() {
 		return
 	}
 	sp.measureAt = now + spaceCheckInterval
@@ -204,6 +206,23 @@ func (sp *Space) checkDiskHealth() {
 
 	sp.directoryCheck = sp.storage.newDirectoryCheck(false)
 	sp.storage.loopTurn.Start(&sp.measureJob)
+}
+
+// isMeasurementDue reports whether the last measurement of the free space is too old.
+func (sp *Space) isMeasurementDue() bool {
+	s := sp.storage
+	appended := s.Journal.appendedBytes - sp.logBytesAtLastCheck
+	if sp.measureAt == 0 || appended >= s.cfg.SegmentBytes/16 {
+		return true
+	}
+
+	// A node in trouble must notice quickly when the trouble is confirmed or ends.
+	isTroubled := sp.wasLow || sp.fullSince != 0 || s.lacksDirectory()
+	isWriting := appended > 0 || s.Snapshots.writing
+	if isTroubled || isWriting {
+		return s.loopTurn.Now >= sp.measureAt
+	}
+	return s.loopTurn.Now >= sp.measureAt+idleSpaceCheckInterval-spaceCheckInterval
 }
 
 // measureFreeDiskSpace runs in the background, and measures the free space.
