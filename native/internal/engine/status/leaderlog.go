@@ -31,6 +31,7 @@ type leaderChangeLogger struct {
 }
 
 // update records the current leader, which is NoNode if none is known, and logs it if necessary.
+// The round is that of the leader's ballot.
 func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader paxos.NodeID,
 	round uint64) {
 	if leader == paxos.NoNode {

@@ -236,7 +236,7 @@ func (r *Reporter) expectsLeaderSoon() bool {
 func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	if r.replica.IsOpen() {
 		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
-			r.replica.Promised().Round())
+			liveLeaderBallot(r.replica).Round())
 	}
 
 	members := r.peers.Members(all)
@@ -273,6 +273,15 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 		_ = r.cfg.Feed.Publish(s.appendJSONLine(nil)) // a line is never empty or too long
 	}
 	return &s
+}
+
+// liveLeaderBallot returns the ballot of the current leader, or 0 if none is known. It can be higher
+// than the replica's promise, because a node follows a leader whose election it has missed.
+func liveLeaderBallot(r *recording.Replica) paxos.Ballot {
+	if r.LiveLeader() == paxos.NoNode {
+		return 0
+	}
+	return r.Ballot()
 }
 
 func (r *Reporter) unreplicatedSlotCount() paxos.Slot {
