@@ -107,6 +107,9 @@ func (l *eventLoop) runTurn() loopTurnResult {
 
 	// Read the clock after taking the inputs, so that no input is newer than this iteration's time.
 	l.currentTurn.Begin(l.cfg.Env.Now())
+	if !l.stopping { // a node that is stopping has no timer
+		l.traceEvents.BeginTurn()
+	}
 	l.takeRequests(b)
 	for _, j := range b.finishedJobs {
 		l.fail(l.currentTurn.Finish(j))
@@ -156,6 +159,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.leaderPolicy.OnHello(now, paxos.NodeID(b.handshakes[i].Node), b.handshakes[i].Incarnation)
 		l.memberRemovals.updateClusterExclusions()
 		l.reportStatusAt = now // share the node's address with the other peers at once
+		l.flightRecorder.NoteActivity()
 
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is already bootstrapped

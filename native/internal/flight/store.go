@@ -46,6 +46,7 @@ type Part struct {
 	Bytes   []byte
 	Begins  bool // start a new file; required for the first part of a track
 	Notable bool // keep this part's file in preference to ordinary files, even newer ones
+	Sync    bool // the part must survive a power failure
 }
 
 type recordingFile struct {
@@ -166,6 +167,9 @@ func (s *Store) Write(parts ...Part) {
 
 		last.evictLast = last.evictLast || p.Notable
 		s.appendToRecordingFile(last, p.Bytes)
+		if p.Sync && !last.inMemory {
+			_ = last.handle.Sync() // after an error, the part is as durable as any other
+		}
 	}
 }
 

@@ -22,7 +22,7 @@ func open(t *testing.T, dir string, hasSpace *bool) *Store {
 func fillFiles(t *testing.T, s *Store, files int, notable bool) string {
 	var names []string
 	for range files {
-		s.Write(Part{Inputs, make([]byte, s.FileBytes()), true, notable})
+		s.Write(Part{Track: Inputs, Bytes: make([]byte, s.FileBytes()), Begins: true, Notable: notable})
 		names = s.Names()
 	}
 	return names[len(names)-1]

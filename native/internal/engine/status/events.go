@@ -47,6 +47,7 @@ type Events struct {
 	// message exchanged with that peer.
 	acceptedEndByPeer [paxos.MaxNodes]paxos.Slot
 	isLeader          bool
+	lastTurnMicros    int64 // the wall-clock time of the previous iteration of the event loop
 
 	lastBallot     paxos.Ballot // a cache, since nearly all events have the same ballot
 	lastBallotText string
@@ -365,15 +366,18 @@ func (ev *Events) Role(r *recording.Replica) {
 
 // Configured emits the event for a newly chosen configuration.
 func (ev *Events) Configured(era *paxos.Governed) {
-	if !ev.scheduleFlightRecorderFlush() {
-		return
+	if ev.scheduleFlightRecorderFlush() {
+		ev.beginConfigureLine(era, "")
+		ev.emitJSONLine()
 	}
+}
+
+func (ev *Events) beginConfigureLine(era *paxos.Governed, remark string) {
 	ev.beginJSONLine(trace.Configure)
 	ev.addNumberField(`,"ballot":`, uint64(era.Era))
 	ev.addNumberField(`,"slot":`, uint64(era.From))
 	ev.addTextField(`,"value":`, VotersText(&era.Members))
-	ev.addTextField(`,"note":`, "quorums "+QuorumsText(&era.Members))
-	ev.emitJSONLine()
+	ev.addTextField(`,"note":`, "quorums "+QuorumsText(&era.Members)+remark)
 }
 
 func (ev *Events) emitSlotEvent(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value string) {

@@ -3,10 +3,13 @@ package status
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
+	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -30,6 +33,10 @@ func (ev *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) 
 		ev.addTextField(`,"to":`, strconv.Itoa(int(about)))
 	}
 	ev.addTextField(`,"note":`, text)
+	ev.recordFaultLine()
+}
+
+func (ev *Events) recordFaultLine() {
 	ev.finishLine()
 	ev.passLineToRecorderAndHook()
 	ev.flightRecorder.electionOrFaultBuffered = true
@@ -39,8 +46,25 @@ func (ev *Events) recordNodeStart(again bool) {
 	if again {
 		ev.recordFault(trace.Restart, "", paxos.NoNode)
 	} else {
-		ev.recordFault(trace.Note, "starts", paxos.NoNode)
+		ev.recordFault(trace.Note, events.Starts, paxos.NoNode)
 	}
+}
+
+// BeginTurn records a pause, if the event loop has not run for much longer than its timer allows.
+// Without that, a pause of an idle node would look like any other part of its idle time. It uses
+// the wall clock, because the monotonic clock stands still while a machine is suspended.
+func (ev *Events) BeginTurn() {
+	previous := ev.lastTurnMicros
+	ev.lastTurnMicros = ev.loopTurn.Wall.UnixMicro()
+	gap := time.Duration(ev.lastTurnMicros-previous) * time.Microsecond
+	if gap < 2*time.Duration(base.StatusPeriod) || previous == 0 || ev.flightRecorder == nil {
+		return
+	}
+
+	ev.beginJSONLine(trace.Note)
+	ev.addTextField(`,"value":`, gap.Truncate(time.Millisecond).String())
+	ev.addTextField(`,"note":`, events.Wakes)
+	ev.recordFaultLine()
 }
 
 // Note writes a free-text event to the flight recorder. The text is a verb phrase whose subject is
@@ -49,7 +73,7 @@ func (ev *Events) Note(text string) { ev.recordFault(trace.Note, text, paxos.NoN
 
 // Stopped records the node's last events. The error is the reason for stopping, or nil after Close.
 func (ev *Events) Stopped(err error) {
-	text := "stops"
+	text := events.Stops
 	if err != nil {
 		text += ": " + err.Error()
 	}
@@ -83,8 +107,28 @@ func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles [
 
 	for _, text := range troubles {
 		if !slices.Contains(f.healthWarnings, text) {
-			ev.recordFault(trace.Note, "says: "+text, paxos.NoNode)
+			ev.recordFault(trace.Note, events.Says+text, paxos.NoNode)
 		}
 	}
 	f.healthWarnings = troubles
+
+	if ev.flightRecorder != nil {
+		ev.flightRecorder.noteContacts()
+		ev.repeatConfiguration(r)
+	}
+}
+
+// repeatConfiguration gives each file of events a configuration. The file with the original event
+// is soon deleted, and an account needs the voters to say whether there was a quorum.
+func (ev *Events) repeatConfiguration(r *recording.Replica) {
+	f := ev.flightRecorder
+	if !f.fileLacksMembers {
+		return
+	}
+	f.fileLacksMembers = false
+	era := r.Era()
+	ev.beginConfigureLine(&era, events.Repeated)
+	ev.finishLine()
+	f.eventLines = append(append(f.eventLines, ev.lineBuf...), '\n')
+	f.NoteActivity()
 }

@@ -27,6 +27,7 @@ type Flight struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
 	replica  *recording.Replica
+	events   *Events
 
 	eventLines              []byte
 	replicaInputs           paxos.Excerpt
@@ -35,6 +36,10 @@ type Flight struct {
 	eventFileBytesLeft      int        // the bytes left in the current file of events
 	inputFileBytesLeft      int        // the same for the file of inputs
 	stateTooLargeToRecord   bool       // the replica's state is too large to record
+	hasEventFile            bool       // this process has begun a file of events
+	fileLacksMembers        bool       // the current file of events has no configuration yet
+
+	quiet quietState
 
 	writeJob                   base.Job
 	pendingBatch, writingBatch flightRecorderBatch // writingBatch belongs to the job while it runs
@@ -68,6 +73,7 @@ func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight 
 		cfg:      c,
 		loopTurn: ev.loopTurn,
 		replica:  r,
+		events:   ev,
 		Store:    flight.Open(dir, int(c.FlightBytes), recorderSpaceChecker(c, s), c.Logger),
 	}
 	if dir != "" {
@@ -113,6 +119,7 @@ func recorderSpaceChecker(c *base.Config, s *storage.Storage) func() bool {
 func (f *Flight) Flush(done func()) {
 	f.pendingBatch.flushCallbacks = append(f.pendingBatch.flushCallbacks, done)
 	f.nextFlushAt = 0
+	f.NoteActivity()
 }
 
 // Work starts writing the recorded data in the background, if a write is due. The event loop calls
@@ -121,8 +128,9 @@ func (f *Flight) Work() {
 	if f == nil {
 		return
 	}
-	if f.electionOrFaultBuffered || f.loopTurn.Now >= f.nextFlushAt ||
-		len(f.replicaInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft) {
+	if f.updateQuiet() {
+		f.workQuietly()
+	} else if f.isFlushDue() {
 		f.nextFlushAt = f.loopTurn.Now + recorderFlushInterval
 		f.queueEventsAndInputs()
 	}
@@ -134,6 +142,11 @@ func (f *Flight) Work() {
 		*w, f.writingBatch = empty, *w
 		f.loopTurn.Start(&f.writeJob)
 	}
+}
+
+func (f *Flight) isFlushDue() bool {
+	return f.electionOrFaultBuffered || f.loopTurn.Now >= f.nextFlushAt ||
+		len(f.replicaInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft)
 }
 
 func (f *Flight) onRecordingWritten() error {
@@ -159,6 +172,7 @@ func (f *Flight) queueRecordedData(p flight.Part) bool {
 
 func (f *Flight) queueEventsAndInputs() {
 	f.queueEventLines()
+	f.queueHeldImage()
 	if b := f.replicaInputs.Take(); len(b) > 0 {
 		f.inputFileBytesLeft = max(f.inputFileBytesLeft-len(b), 0)
 		part := flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.electionOrFaultBuffered}
@@ -174,18 +188,31 @@ func (f *Flight) queueEventsAndInputs() {
 }
 
 func (f *Flight) queueEventLines() {
-	p := flight.Part{Track: flight.Events, Bytes: f.eventLines, Begins: f.eventFileBytesLeft <= 0}
-	switch {
-	case len(f.eventLines) == 0:
-	case f.queueRecordedData(p):
-		if p.Begins {
-			f.eventFileBytesLeft = f.Store.FileBytes()
-		}
-		f.eventFileBytesLeft -= len(f.eventLines)
-	case len(f.eventLines) < f.Store.FileBytes():
+	if len(f.eventLines) == 0 {
+		return
+	}
+	isQueued := f.queueEvents(flight.Part{Bytes: f.eventLines})
+	if !isQueued && len(f.eventLines) < f.Store.FileBytes() {
 		return // keep the events a while longer: the slow disk may be the cause of an election
 	}
 	f.eventLines = f.eventLines[:0]
+}
+
+// queueEvents is like queueRecordedData, and starts a new file of events when that is due.
+func (f *Flight) queueEvents(p flight.Part) bool {
+	p.Track = flight.Events
+	p.Begins = f.eventFileBytesLeft <= 0
+	if !f.queueRecordedData(p) {
+		return false
+	}
+	if p.Begins {
+		// The first file of a process gets its configuration when the replica starts.
+		f.fileLacksMembers = f.hasEventFile
+		f.hasEventFile = true
+		f.eventFileBytesLeft = f.Store.FileBytes()
+	}
+	f.eventFileBytesLeft -= len(p.Bytes)
+	return true
 }
 
 // beginReplicaInputsFile starts a new file for the replica's recorded inputs. The file begins with
