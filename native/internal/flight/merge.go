@@ -2,13 +2,15 @@ package flight
 
 import (
 	"bytes"
-	"encoding/json"
+	"math"
 	"slices"
 	"sort"
 	"strconv"
 	"time"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 // A Trace holds the events of a cluster's nodes, in an order that is consistent with causality.
@@ -28,7 +30,7 @@ type Summary struct {
 	Ahead time.Duration
 	Every int // at its busiest, the node recorded only one command out of this many
 
-	samplingPeriods []samplingPeriod // sampling periods, timed by the node's own clock
+	samplingPeriods []samplingPeriod
 }
 
 // samplingPeriod is a period in which a node recorded commands at a fixed sampling rate. The period
@@ -38,64 +40,58 @@ type samplingPeriod struct {
 	commandsPerSample int
 }
 
-// eventHeader holds the fields of an event line that this package reads. Package trace reads the
-// rest.
-type eventHeader struct {
-	At    int64  `json:"at"`
-	Node  string `json:"node"`
-	Kind  string `json:"kind"`
-	Every int    `json:"every"`
-}
-
 // Node returns the number of the node that made the recording, or 0 if no event names it.
 func (r *Recording) Node() uint8 {
 	for line := range bytes.Lines(r.Events) {
-		var h eventHeader
-		if json.Unmarshal(line, &h) == nil {
-			n, _ := strconv.ParseUint(h.Node, 10, 8)
-			return uint8(n)
+		if node := events.Parse(line).Node; node != 0 {
+			return node
 		}
 	}
 	return 0
 }
 
-// Merge combines the recordings of different nodes into one trace, ordered by happened-before. If
-// span is not 0, Merge keeps only the events that are at most that much older than the last one.
+// Reconstruct works out what the recordings of different nodes show. It also returns their events,
+// with all times converted to the first node's clock.
+func Reconstruct(recordings []*Recording) (*account.History, []*events.Stream) {
+	var streams []*events.Stream
+	var parsed []account.Recording
+	for _, r := range recordings {
+		s := events.Parse(r.Events)
+		streams = append(streams, s)
+		parsed = append(parsed, account.Recording{Stream: s, Dead: r.Dead})
+	}
+	return account.Reconstruct(parsed, events.Align(streams)), streams
+}
+
+// Merge combines the recordings of different nodes into one trace, ordered by happened-before, and
+// adds an account of it. If span is not 0, Merge keeps only the events that are at most that much
+// older than the last one.
 func Merge(recordings []*Recording, span time.Duration) *Trace {
-	var names []string
-	for _, rec := range recordings {
-		names = append(names, strconv.Itoa(int(rec.Node())))
+	history, streams := Reconstruct(recordings)
+
+	var since events.Time
+	if span > 0 {
+		since = history.End() - events.TimeOf(span)
 	}
 
+	var names []string
+	for _, s := range streams {
+		names = append(names, strconv.Itoa(int(s.Node)))
+	}
 	r := trace.NewReader(names...)
 	r.Whole = true
 	t := new(Trace)
-	for _, rec := range recordings {
-		t.Nodes = append(t.Nodes, rec.addToTraceReader(r, span))
+	for _, s := range streams {
+		t.Nodes = append(t.Nodes, addToTraceReader(r, s, since, history.Deaths(s.Node)))
+		t.Skipped += s.Skipped
 	}
+	lines := history.Account(since, account.MaxLines)
 
 	r.Merge(0)
 	t.Log = r.Log
 	t.Began = time.UnixMicro(r.Began())
-	t.Skipped = r.Skipped
-
-	var end time.Time
-	for n := range t.Nodes {
-		s := &t.Nodes[n]
-		behind := time.Duration(r.Behind(trace.Node(n))) * time.Microsecond
-		s.Ahead = -behind
-		s.From = s.From.Add(behind)
-		s.To = s.To.Add(behind)
-		if s.To.After(end) {
-			end = s.To
-		}
-	}
-
-	since := int64(0)
-	if span > 0 {
-		since = max(end.Add(-span).Sub(t.Began).Microseconds(), 0)
-	}
-	t.pruneOldAndUnpairedRecords(since)
+	t.Skipped += r.Skipped
+	t.pruneUnpairedRecords()
 
 	if n := len(t.Log.Records); n > 0 {
 		// Mention the nodes without a recording, which would otherwise seem idle.
@@ -105,54 +101,62 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 		}
 	}
 
+	t.addAccount(lines)
 	return t
 }
 
-// addToTraceReader feeds the recording's events to a trace reader. If span is not 0, it skips
-// events that are more than that much older than the last one. A killed process cannot record its
-// own crash, so it inserts a crash event after that process's last event.
-func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summary {
-	var heads []eventHeader
-	var lines [][]byte
-	for line := range bytes.Lines(r.Events) {
-		var h eventHeader
-		if json.Unmarshal(line, &h) != nil {
-			to.Skipped++
-			continue
-		}
-		heads = append(heads, h)
-		lines = append(lines, line)
-	}
-
-	s := Summary{Every: 1}
-	for i, h := range heads {
-		if span > 0 && h.At < heads[len(heads)-1].At-span.Microseconds() {
-			continue
-		}
-
-		s.To = time.UnixMicro(h.At)
-		s.Every = max(s.Every, h.Every)
-		if s.From.IsZero() {
-			s.From = s.To
-		}
-		n := len(s.samplingPeriods)
-		if n == 0 || s.samplingPeriods[n-1].commandsPerSample != h.Every {
-			s.samplingPeriods = append(s.samplingPeriods, samplingPeriod{h.At, h.Every})
-		}
-
-		to.Take(lines[i])
-		ends := r.Dead
-		if i+1 < len(heads) {
-			ends = heads[i+1].Kind == trace.Restart.String()
-		}
-		if ends && h.Kind != trace.Crash.String() {
-			crash := trace.New(trace.Crash, trace.NoNode)
-			crash.At = h.At
-			to.Tell(crash, h.Node, "", "", "", "")
+// addToTraceReader feeds a node's events from the time since on to a trace reader. A killed process
+// cannot record its own crash, so it inserts a crash event at each of the given times.
+func addToTraceReader(to *trace.Reader, stream *events.Stream, since events.Time,
+	deaths []events.Time) Summary {
+	addDeathsUntil := func(until events.Time) {
+		for ; len(deaths) > 0 && deaths[0] <= until; deaths = deaths[1:] {
+			if deaths[0] >= since {
+				crash := trace.New(trace.Crash, trace.NoNode)
+				crash.At = int64(deaths[0])
+				to.Tell(crash, strconv.Itoa(int(stream.Node)), "", "", "", "")
+			}
 		}
 	}
 
+	s := Summary{Every: 1, Ahead: stream.Ahead.Duration()}
+	var line []byte
+	for i := range stream.Events {
+		e := &stream.Events[i]
+		if stream.BeginsProcess(e) {
+			addDeathsUntil(e.At)
+		}
+		// A node whose recording ends before the trace still reports when that was.
+		s.To = time.UnixMicro(int64(e.At))
+		if e.At < since {
+			continue
+		}
+
+		s.addEvent(e)
+		if e.Message != events.Beat && !stream.IsBookkeeping(e) {
+			line = stream.AppendLine(line[:0], e)
+			to.Take(line)
+		}
+	}
+	addDeathsUntil(math.MaxInt64)
+
+	if s.From.IsZero() {
+		s.From = s.To
+	}
 	return s
+}
+
+func (s *Summary) addEvent(e *events.Event) {
+	if s.From.IsZero() {
+		s.From = time.UnixMicro(int64(e.At))
+	}
+
+	every := int(e.Every)
+	s.Every = max(s.Every, every)
+	n := len(s.samplingPeriods)
+	if n == 0 || s.samplingPeriods[n-1].commandsPerSample != every {
+		s.samplingPeriods = append(s.samplingPeriods, samplingPeriod{int64(e.At), every})
+	}
 }
 
 // nodeWasRecordingAt reports whether node n's recording includes the log time at.
@@ -168,9 +172,8 @@ func (t *Trace) samplingInterval(at int64, down map[trace.Node]bool) int64 {
 	every := 1
 	for n := range trace.Node(len(t.Nodes)) {
 		s := &t.Nodes[n]
-		own := t.Began.UnixMicro() + at + s.Ahead.Microseconds()
 		i := sort.Search(len(s.samplingPeriods), func(i int) bool {
-			return s.samplingPeriods[i].startMicros > own
+			return s.samplingPeriods[i].startMicros > t.Began.UnixMicro()+at
 		})
 		if i > 0 && !down[n] && t.nodeWasRecordingAt(n, at) {
 			every = max(every, s.samplingPeriods[i-1].commandsPerSample)
@@ -188,11 +191,11 @@ func (t *Trace) newRemarkRecord(at int64, text string) trace.Record {
 	return x
 }
 
-// pruneOldAndUnpairedRecords drops the records that are older than since. It also handles messages
-// for which only the send or only the delivery was recorded. An undelivered message is shown as
-// lost if it belongs to an election, or if its receiver was down or suspected that the sender was
-// down. Other such messages are dropped, because a busy node may simply not have recorded them.
-func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
+// pruneUnpairedRecords handles messages for which only the send or only the delivery was recorded.
+// An undelivered message is shown as lost if its receiver was down. If the receiver was recording,
+// the same goes for a message of an election, and for one whose sender it suspected. Other such
+// messages are dropped, because they may well have arrived.
+func (t *Trace) pruneUnpairedRecords() {
 	l := t.Log
 	arrived := make([]bool, len(l.Records)+1) // indexed by the Cause value that refers to the send
 	for _, x := range l.Records {
@@ -222,13 +225,13 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 			covered := t.nodeWasRecordingAt(x.To, x.At)
 			lost = down[x.To] ||
 				(covered && (t.isElectionOrFault(&x) || deaf[[2]trace.Node{x.To, x.From}]))
-			leftOut = covered && !lost
+			leftOut = !lost
 		case x.Kind == trace.Accept, x.Kind == trace.Chosen, x.Kind == trace.Execute:
 			// Drop a command if some node did not record it because of sampling. It would seem to
 			// be chosen without a quorum.
 			every := t.samplingInterval(x.At, down)
 			leftOut = x.Slot%every != 0
-			if !leftOut && every != reported && x.At >= since {
+			if !leftOut && every != reported {
 				reported = every
 				kept = append(kept, t.newRemarkRecord(x.At, trace.PartText(every)))
 			}
@@ -236,7 +239,7 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 			leftOut = t.nodeWasRecordingAt(x.From, x.At) && !t.isElectionOrFault(&x)
 		}
 
-		if leftOut || x.At < since {
+		if leftOut {
 			continue
 		}
 		if int(x.Node) < len(t.Nodes) {

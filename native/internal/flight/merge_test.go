@@ -57,7 +57,9 @@ func TestMergeOrdersEventsDespiteClockSkew(t *testing.T) {
 	merged := p.merge(time.Minute)
 	var kinds []string
 	for _, x := range merged.Log.Records {
-		kinds = append(kinds, x.Kind.String())
+		if x.Node != trace.NoNode {
+			kinds = append(kinds, x.Kind.String())
+		}
 		if x.Kind == trace.Deliver {
 			require.Equal(t, x.At-100, merged.Log.Records[x.Cause-1].At)
 		}

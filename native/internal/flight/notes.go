@@ -2,8 +2,10 @@ package flight
 
 import (
 	"strings"
+	"time"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // A Line is one line of a trace's account, which says in plain sentences what happened.
@@ -64,4 +66,48 @@ func AccountOf(log *trace.Log) (lines []Line) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// addAccount stores the lines of an account in the log, each before the events of its moment.
+func (t *Trace) addAccount(lines []account.Line) {
+	if len(lines) == 0 {
+		return
+	}
+
+	// The trace begins with its account, which also covers the heartbeats before the first event.
+	began := int64(lines[0].At)
+	shift := t.Began.UnixMicro() - began
+	t.Began = time.UnixMicro(began)
+
+	old := t.Log.Records
+	records := make([]trace.Record, 0, len(old)+len(lines))
+	moved := make([]uint32, len(old)+1) // maps old Cause values to new ones
+	for i, x := range old {
+		x.At = max(x.At+shift, 0)
+		for ; len(lines) > 0 && int64(lines[0].At)-began <= x.At; lines = lines[1:] {
+			records = append(records, t.newAccountRecord(lines[0]))
+		}
+		x.Cause = moved[x.Cause]
+		records = append(records, x)
+		moved[i+1] = uint32(len(records))
+	}
+
+	for _, line := range lines {
+		records = append(records, t.newAccountRecord(line))
+	}
+	t.Log.Records = records
+}
+
+func (t *Trace) newAccountRecord(line account.Line) trace.Record {
+	mark := markOfLine
+	if line.Clock == "" {
+		mark = markOfRemark
+	} else if line.BeginsIncident {
+		mark = markOfIncident
+	}
+
+	text := Line{Clock: line.Clock, Text: line.Text}.String()
+	x := t.newRemarkRecord(int64(line.At)-t.Began.UnixMicro(), text)
+	x.Value = t.Log.Names.Of(mark)
+	return x
 }

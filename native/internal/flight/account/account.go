@@ -1,0 +1,160 @@
+// Package account says in plain sentences what the flight recordings of a cluster show.
+//
+// It claims only what the recordings show, which rules out some tempting sentences:
+//
+//   - It does not say that writes paused. An idle cluster chooses nothing, and a busy one records
+//     only a sample. It reports the time without a working leader or a quorum instead.
+//   - It does not say that a node crashed. A recording also ends if it was copied. A node without a
+//     recording can only fall silent, because it may have been cut off.
+//   - It does not repeat every suspicion. A node that has just started, or was paused, suspects
+//     healthy peers. A suspicion counts only if heartbeats are missing too, and they give its time.
+//   - It does not rely on the event of a new leader, which is lost with that node's recording. The
+//     ballots in the messages show the leader too.
+//
+// The work has three steps. The first reconstructs the history of the processes (processes.go,
+// endings.go), the links (silences.go), the voters (voters.go) and the leaders (leaders.go). The
+// second derives the outages (outages.go) and a list of facts (facts.go, cuts.go). The third
+// shortens that list, and adds remarks about the whole period (shorten.go, remarks.go).
+//
+// The whole-node simulation checks each sentence against the faults that it has caused.
+package account
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// Time is a number of microseconds.
+type Time = events.Time
+
+// MaxLines is the length of an account that a reader takes in at a glance.
+const MaxLines = 13
+
+// A Recording holds the events of one node, after events.Align.
+type Recording struct {
+	*events.Stream
+	// Dead says that the files are not those of a running process. They may be copies of such files.
+	Dead bool
+}
+
+// A Line is one line of an account.
+type Line struct {
+	At             Time
+	Clock          string // the time of day in UTC; empty in a remark about the whole period
+	Text           string
+	BeginsIncident bool
+}
+
+// A History is everything that can be concluded from the recordings of a cluster.
+type History struct {
+	period   span // of all recordings together
+	nodes    []*node
+	clocks   events.Clocks
+	patience Time // the longest patience of any process
+
+	silences   []silence
+	byLink     map[link]spans // the same silences
+	configs    []config
+	terms      []*term
+	leaderless []outage
+	noQuorum   []outage
+}
+
+// Reconstruct analyzes the recordings, which must be those of different nodes.
+func Reconstruct(recordings []Recording, clocks events.Clocks) *History {
+	h := &History{clocks: clocks, period: span{forever, 0}, patience: minPatience}
+	for _, r := range recordings {
+		if len(r.Events) == 0 {
+			continue
+		}
+		n := readNode(r)
+		h.nodes = append(h.nodes, n)
+		for _, p := range n.processes {
+			h.period.from = min(h.period.from, p.start)
+			h.period.to = max(h.period.to, p.last)
+			h.patience = max(h.patience, p.patience)
+		}
+	}
+	if len(h.nodes) == 0 {
+		return h
+	}
+
+	h.explainEndings()
+	h.findTerms()
+	h.findConfigs()
+	h.findSilences()
+	h.findOutages()
+	return h
+}
+
+// End returns the time of the newest event.
+func (h *History) End() Time { return h.period.to }
+
+// Deaths returns the last known moments of a node's processes that have not recorded their own end.
+func (h *History) Deaths(id uint8) (times []Time) {
+	n := h.node(id)
+	if n == nil {
+		return nil
+	}
+	for i, p := range n.processes {
+		hasEnded := p.ending == witnessed || p.ending == endedOrCopied || i+1 < len(n.processes)
+		if hasEnded && p.ending != stopped {
+			times = append(times, p.endsAt)
+		}
+	}
+	return times
+}
+
+// Account returns at most maxLines lines about the time from since on. The first line and the last
+// few are remarks, and the others are in the order of their times.
+func (h *History) Account(since Time, maxLines int) []Line {
+	if len(h.nodes) == 0 {
+		return nil
+	}
+	period := span{min(max(since, h.period.from), h.period.to), h.period.to}
+
+	all := h.facts()
+	first, _ := slices.BinarySearchFunc(all, period.from, func(f *fact, at Time) int {
+		return cmp.Compare(f.at, at)
+	})
+	earlier, facts := all[:first], all[first:]
+	markIncidents(facts)
+
+	clock := clockFor(period)
+	lines := []Line{{At: period.from, Text: h.heading(period, earlier)}}
+	remarks := h.closingRemarks(period, facts)
+	for _, f := range h.shorten(facts, maxLines-len(lines)-len(remarks), clock) {
+		lines = append(lines, Line{f.at, clock(f.at), f.sentence(clock), f.beginsIncident})
+	}
+	for _, text := range remarks {
+		lines = append(lines, Line{At: period.to, Text: text})
+	}
+	return lines
+}
+
+// node returns the node with the given number, or nil if it has no recording.
+func (h *History) node(id uint8) *node {
+	for _, n := range h.nodes {
+		if n.Node == id {
+			return n
+		}
+	}
+	return nil
+}
+
+// covers reports whether a recording shows what a node is doing at the given time.
+func (h *History) covers(id uint8, at Time) bool {
+	n := h.node(id)
+	return n != nil && n.covered.contains(at)
+}
+
+// isAbsent reports whether a node's recording shows it to be down or paused.
+func (h *History) isAbsent(id uint8, at Time) bool {
+	n := h.node(id)
+	return n != nil && n.absent.contains(at)
+}
+
+func utc(at Time) time.Time { return time.UnixMicro(int64(at)).UTC() }

@@ -1,0 +1,242 @@
+package account
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// This file describes the silences that no death or pause explains.
+
+// A disappearance is a span in which no recording has a message from a node, or any of its events.
+type disappearance struct {
+	span
+	node      uint8
+	observers []uint8 // the nodes that have missed it
+}
+
+// A cut describes the silences between one node and some of its peers.
+type cut struct {
+	node  uint8
+	peers []uint8
+	// At least one of these is set.
+	isUnheard, isDeaf bool
+	silences          []silence
+}
+
+// classifySilences separates the nodes that nobody hears, and that have no recording of their own,
+// from the other unexplained silences.
+func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
+	type key struct {
+		node uint8
+		from Time
+	}
+	known := map[key]*disappearance{}
+
+	for _, s := range h.unexplainedSilences() {
+		missedAt := s.from + h.patience
+		all := span{h.lastHeard(s.sender, missedAt), h.firstHeard(s.sender, span{missedAt, forever}, anyMessage)}
+		if h.covers(s.sender, missedAt) || all.length() <= h.patience {
+			rest = append(rest, s)
+			continue
+		}
+
+		d := known[key{s.sender, all.from}]
+		if d == nil {
+			d = &disappearance{span: all, node: s.sender}
+			known[key{s.sender, all.from}] = d
+			gone = append(gone, d)
+		}
+		if !slices.Contains(d.observers, s.receiver) {
+			d.observers = append(d.observers, s.receiver)
+		}
+	}
+	return gone, rest
+}
+
+func (h *History) silenceFacts() (all []*fact) {
+	gone, rest := h.classifySilences()
+	for _, d := range gone {
+		all = append(all, h.disappearanceFacts(d)...)
+	}
+
+	for len(rest) > 0 {
+		end := 1
+		for end < len(rest) && rest[end].from-rest[0].from < h.patience {
+			end++
+		}
+		for _, c := range groupByNode(rest[:end], h.leaderAt(rest[0].from)) {
+			all = append(all, h.cutFact(c))
+			all = append(all, h.healingFacts(c)...)
+		}
+		rest = rest[end:]
+	}
+	return all
+}
+
+func (h *History) disappearanceFacts(d *disappearance) []*fact {
+	// A single observer cannot tell whether it is the one that was cut off.
+	view := ""
+	if len(d.observers) == 1 && len(h.configAt(d.from).voters) > 2 {
+		view = ", as seen from " + nodeText(d.observers[0])
+	}
+	all := []*fact{
+		h.fault(d.from, disappearances, d.node, "{nodes} falls silent"+view, "{nodes} fall silent"+view),
+	}
+
+	// If its recording begins with its next start, that start has a line of its own.
+	if d.to != forever && !h.startsDuring(d.node, d.span) {
+		all = append(all, h.comeback(d.to, returns, d.node,
+			"{nodes} is heard again", "{nodes} are heard again"))
+	}
+	return all
+}
+
+func (h *History) startsDuring(id uint8, s span) bool {
+	n := h.node(id)
+	if n == nil {
+		return false
+	}
+	p := n.processAt(s.to)
+	return p != nil && p.beginning != beganEarlier && p.start > s.from
+}
+
+// groupByNode describes silences with few cuts. It keeps taking the node that the most silences
+// have in common, and prefers the leader in a tie.
+func groupByNode(silences []silence, leader uint8) (all []cut) {
+	rest := slices.Clone(silences)
+	for len(rest) > 0 {
+		scores := map[uint8]int{}
+		for _, s := range rest {
+			scores[s.sender] += 2
+			scores[s.receiver] += 2
+		}
+		if scores[leader] > 0 {
+			scores[leader]++
+		}
+		hub := slices.MaxFunc(slices.Sorted(maps.Keys(scores)), func(a, b uint8) int {
+			return cmp.Compare(scores[a], scores[b])
+		})
+
+		all = append(all, cutsOf(hub, rest)...)
+		rest = slices.DeleteFunc(rest, func(s silence) bool { return s.peerOf(hub) != 0 })
+	}
+	return all
+}
+
+// peerOf returns the other end of a link, or 0 if the node is not one of its ends.
+func (l link) peerOf(id uint8) uint8 {
+	switch id {
+	case l.sender:
+		return l.receiver
+	case l.receiver:
+		return l.sender
+	}
+	return 0
+}
+
+// cutsOf sorts the silences of one node into up to three cuts, by their directions.
+func cutsOf(id uint8, silences []silence) (all []cut) {
+	byPeer := map[uint8][]silence{}
+	for _, s := range silences {
+		if peer := s.peerOf(id); peer != 0 {
+			byPeer[peer] = append(byPeer[peer], s)
+		}
+	}
+
+	for _, peer := range slices.Sorted(maps.Keys(byPeer)) {
+		isUnheard := slices.ContainsFunc(byPeer[peer], func(s silence) bool { return s.sender == id })
+		isDeaf := slices.ContainsFunc(byPeer[peer], func(s silence) bool { return s.receiver == id })
+		i := slices.IndexFunc(all, func(c cut) bool {
+			return c.isUnheard == isUnheard && c.isDeaf == isDeaf
+		})
+		if i < 0 {
+			i = len(all)
+			all = append(all, cut{node: id, isUnheard: isUnheard, isDeaf: isDeaf})
+		}
+		all[i].peers = append(all[i].peers, peer)
+		all[i].silences = append(all[i].silences, byPeer[peer]...)
+	}
+	return all
+}
+
+// ends returns the nodes that are not heard, and those that do not hear them, in a one-way cut.
+func (c *cut) ends() (senders, receivers []uint8) {
+	if c.isDeaf {
+		return c.peers, []uint8{c.node}
+	}
+	return []uint8{c.node}, c.peers
+}
+
+// state describes a cut without the claim that its nodes are running. The leader may be 0.
+func (c *cut) state(leader uint8) string {
+	if c.isUnheard && c.isDeaf {
+		return nodesText([]uint8{c.node}, leader) + " is cut off from " + nodesText(c.peers, leader)
+	}
+	senders, receivers := c.ends()
+	return nodesText(receivers, leader) + pick(receivers, " hears", " hear") + " nothing from " +
+		nodesText(senders, leader)
+}
+
+func (h *History) cutFact(c cut) *fact {
+	var at Time
+	for _, s := range c.silences {
+		at = max(at, s.from)
+	}
+
+	f := h.fault(at, cuts, c.node, "", "")
+	if c.isUnheard && c.isDeaf {
+		peers := nodesText(c.peers, f.leader)
+		f.singular = "{nodes} keeps running, but is cut off from " + peers
+		f.plural = "{nodes} keep running, but are cut off from " + peers
+		return f
+	}
+
+	f.singular = c.state(f.leader)
+	senders, _ := c.ends()
+	isUnknown := func(id uint8) bool { return !h.covers(id, at+h.patience) }
+	if !slices.ContainsFunc(senders, isUnknown) {
+		f.singular += pick(senders, ", which keeps running", ", which keep running")
+	}
+	return f
+}
+
+// healingFacts says when the links of a cut work again. Links that heal together share a line.
+func (h *History) healingFacts(c cut) (all []*fact) {
+	healsAt := map[uint8]Time{}
+	for _, s := range c.silences {
+		peer := s.peerOf(c.node)
+		healsAt[peer] = max(healsAt[peer], s.to)
+		if !s.heals {
+			healsAt[peer] = forever
+		}
+	}
+
+	rest := slices.DeleteFunc(slices.Clone(c.peers), func(id uint8) bool { return healsAt[id] == forever })
+	slices.SortStableFunc(rest, func(a, b uint8) int { return cmp.Compare(healsAt[a], healsAt[b]) })
+	for len(rest) > 0 {
+		end := 1
+		for end < len(rest) && healsAt[rest[end]]-healsAt[rest[0]] < reconnectTime {
+			end++
+		}
+		c.peers = rest[:end]
+		all = append(all, h.healingFact(c, healsAt[rest[end-1]]))
+		rest = rest[end:]
+	}
+	return all
+}
+
+func (h *History) healingFact(c cut, at Time) *fact {
+	if c.isUnheard && c.isDeaf {
+		with := " in contact with " + nodesText(c.peers, 0) + " again"
+		return h.comeback(at, returns, c.node, "{nodes} is"+with, "{nodes} are"+with)
+	}
+
+	senders, receivers := c.ends()
+	return &fact{
+		at:       at,
+		topic:    returns,
+		nodes:    receivers,
+		singular: "{nodes}" + pick(receivers, " hears ", " hear ") + nodesText(senders, 0) + " again",
+	}
+}

@@ -1,0 +1,184 @@
+package account
+
+import "github.com/synodlab/synod/native/internal/flight/events"
+
+// An ending says what is known about the end of a process.
+type ending uint8
+
+const (
+	// unknownEnding is that of a process that still runs, or that outlived its recording.
+	unknownEnding ending = iota
+	stopped              // it has recorded its shutdown
+	witnessed            // its recording ends, and a peer stopped hearing it at that time
+	unwitnessed          // its recording ends, and the next process has started
+	endedOrCopied        // its recording ends, and nothing shows what came next
+	frozen               // it has fallen silent and records nothing, but still holds its directory
+)
+
+const (
+	// maxUnwritten is how much of its recording a killed process can lose, with a margin for a slow
+	// disk. A node that was heard later than that has outlived its recording.
+	maxUnwritten = 2 * events.Second
+	// markLateness is how much longer than events.MarkInterval the next mark can take.
+	markLateness = events.Second
+)
+
+// explainEndings works out how and when each process has ended, and thus when each node was absent.
+func (h *History) explainEndings() {
+	for _, n := range h.nodes {
+		n.absent = append(n.absent, n.pauses...)
+		for i, p := range n.processes {
+			next := forever
+			if i+1 < len(n.processes) {
+				next = n.processes[i+1].start
+			}
+			h.explainEnding(n, p, next)
+		}
+		n.absent = unite(n.absent)
+		n.covered = unite(append(n.covered, n.absent...))
+	}
+}
+
+// explainEnding classifies the end of a process. The node's next recorded process starts at the time
+// next.
+func (h *History) explainEnding(n *node, p *process, next Time) {
+	// The recording may be an old copy, and the node may have run again since.
+	isFromAnother := func(e *events.Event) bool { return isSendUnrecorded(e) && !p.mayHaveSent(e) }
+	back := min(next, h.firstHeard(n.Node, span{p.last, next}, isFromAnother))
+
+	p.endsAt = p.last
+	p.endsBy = p.last
+	if p.ending == stopped {
+		n.absent = append(n.absent, span{p.last, back})
+		return
+	}
+
+	latest := p.latestEnd()
+	p.endsAt = h.lastSignOfLife(n, span{p.last, back})
+	hasOutlivedRecording := p.endsAt > latest+maxUnwritten || (p.lastSend == nil && back < next)
+	if hasOutlivedRecording {
+		return
+	}
+
+	// The recordings of running nodes are not fetched at exactly the same moment.
+	endsWithTrace := back == forever && h.period.to-p.endsAt < maxUnwritten
+	isWitnessed := h.isEndWitnessed(n, p, back)
+	switch {
+	case back == forever && !n.Dead:
+		if isWitnessed && !endsWithTrace {
+			p.ending = frozen
+		}
+	case isWitnessed:
+		p.ending = witnessed
+	case back != forever:
+		p.ending = unwitnessed
+	default:
+		p.ending = endedOrCopied
+	}
+
+	p.endsBy = p.endsAt
+	if !isWitnessed && p.ending != unknownEnding {
+		p.endsBy = min(max(latest, p.endsAt), back)
+	}
+
+	n.covered = append(n.covered, span{p.last, p.endsAt + 1})
+	switch {
+	case p.ending != unknownEnding && p.ending != endedOrCopied:
+		n.absent = append(n.absent, span{p.endsBy, back})
+	case endsWithTrace:
+		n.covered = append(n.covered, span{p.last, forever})
+	}
+}
+
+// latestEnd returns the time by which a process would have recorded another event.
+func (p *process) latestEnd() Time {
+	switch {
+	case p.endsIdle:
+		return p.last + events.TimeOf(events.MarkInterval) + markLateness
+	case p.lastSend == nil || p.last-p.lastSend.At > p.patience:
+		return forever // a node without peers, or without a replica, sends no heartbeats
+	}
+	return p.last
+}
+
+// mayHaveSent reports whether a message that the process has not recorded can be one of its own. A
+// process numbers its messages in order, from a random number.
+func (p *process) mayHaveSent(e *events.Event) bool {
+	const (
+		numbers       = 1 << 28
+		maxUnrecorded = 1 << 20 // a busy node records only a sample
+	)
+	if p.lastSend == nil {
+		return false
+	}
+	isIdle := p.endsIdle && e.At < p.latestEnd()+maxUnwritten
+	return isIdle || (e.ID-p.lastSend.ID+maxUnrecorded)%numbers < 2*maxUnrecorded
+}
+
+func isSendUnrecorded(e *events.Event) bool { return e.Delay == 0 }
+
+func anyMessage(*events.Event) bool { return true }
+
+// firstHeard returns when any node first received a message from a peer during a span, or forever.
+func (h *History) firstHeard(peer uint8, s span, counts func(*events.Event) bool) Time {
+	first := forever
+	for _, observer := range h.nodes {
+		for _, e := range observer.deliveriesDuring(peer, s) {
+			if counts(e) {
+				first = min(first, e.At)
+				break
+			}
+		}
+	}
+	return first
+}
+
+// lastHeard returns when any node last received a message from a peer before the given time, or 0.
+func (h *History) lastHeard(peer uint8, before Time) (last Time) {
+	for _, observer := range h.nodes {
+		if all := observer.deliveriesDuring(peer, span{0, before}); len(all) > 0 {
+			last = max(last, all[len(all)-1].At)
+		}
+	}
+	return last
+}
+
+// lastSignOfLife returns the last time in a span at which a process is known to have sent a
+// message, or the start of the span. The process's own recording has nothing in that span.
+func (h *History) lastSignOfLife(n *node, s span) Time {
+	alive := s.from
+	for _, observer := range h.nodes {
+		// The last message that both ends have recorded shows how slow the link was.
+		var delay Time
+		for _, e := range observer.deliveriesDuring(n.Node, span{s.from - maxUnwritten, s.to}) {
+			if !isSendUnrecorded(e) {
+				delay = Time(e.Delay-1) * events.Millisecond
+				continue
+			}
+			// A node that wakes from a pause reads messages that have waited for it.
+			hasWaited := len(observer.pauses.overlapping(span{e.At - minPatience, e.At + 1})) > 0
+			if !hasWaited {
+				alive = max(alive, e.At-delay)
+			}
+		}
+	}
+	return alive
+}
+
+// isEndWitnessed reports whether some peer heard a process until its last sign of life, and kept
+// listening for long enough to miss it, or until the node's next process started.
+func (h *History) isEndWitnessed(n *node, p *process, next Time) bool {
+	if p.lastSend == nil {
+		return false
+	}
+	alive := p.endsAt
+	listening := span{alive, min(alive+h.patience, next)}
+	for _, observer := range h.nodes {
+		heard := observer.deliveriesDuring(n.Node, span{alive - h.patience, listening.to})
+		isAwake := len(observer.pauses.overlapping(listening)) == 0
+		if len(heard) > 0 && isAwake && observer.watched.includes(listening) {
+			return true
+		}
+	}
+	return false
+}

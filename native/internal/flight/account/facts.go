@@ -1,0 +1,358 @@
+package account
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+const (
+	// simultaneous is the time within which equal facts about several nodes share a line.
+	simultaneous = 500 * events.Millisecond
+	// repeatedReportTime is the time within which a process's health condition is listed only once.
+	repeatedReportTime = 600 * events.Second
+)
+
+// A topic is a kind of fact. Of facts with the same time, those of an earlier topic come first.
+type topic uint8
+
+const (
+	emptyStarts topic = iota
+	starts
+	returns
+	elections
+	membershipChanges
+	reports
+	shutdowns
+	deaths
+	lastLines // the ends of recordings that may be copies
+	pauses
+	disappearances
+	cuts
+	quorumLosses
+	omissions
+)
+
+// A fact is something that has happened at one time, to one or more nodes.
+type fact struct {
+	at     Time
+	topic  topic
+	nodes  []uint8
+	leader uint8 // is named as the leader, if it is among the nodes
+	// singular and plural are the clause about one node and about several. In them, {nodes} stands
+	// for the nodes, and {by} for the time by.
+	singular, plural string
+	by               Time
+	quotation        string // follows the clause
+
+	isFault        bool // it is the onset of a fault, or a change, rather than a consequence
+	beginsIncident bool
+}
+
+func (f *fact) sentence(clock clockFormat) string {
+	fill := strings.NewReplacer("{nodes}", nodesText(f.nodes, f.leader), "{by}", clock(f.by))
+	clause := fill.Replace(pick(f.nodes, f.singular, cmp.Or(f.plural, f.singular)))
+	return sentence(strings.ReplaceAll(clause, ",,", ",") + f.quotation)
+}
+
+// fault returns the fact that a fault begins at a node.
+func (h *History) fault(at Time, t topic, id uint8, singular, plural string) *fact {
+	return &fact{
+		at:       at,
+		topic:    t,
+		nodes:    []uint8{id},
+		leader:   h.leaderAt(at),
+		singular: singular,
+		plural:   plural,
+		isFault:  true,
+	}
+}
+
+// comeback returns the fact that a node is back, and names the leader that it then follows.
+func (h *History) comeback(at Time, t topic, id uint8, singular, plural string) *fact {
+	if leader := h.leaderFollowedBy(id, at); leader != 0 {
+		singular += ", and follows " + nodeText(leader)
+		plural += ", and follow " + nodeText(leader)
+	}
+	return &fact{at: at, topic: t, nodes: []uint8{id}, singular: singular, plural: plural}
+}
+
+// facts returns all facts, in the order of their times.
+func (h *History) facts() []*fact {
+	all := slices.Concat(h.silenceFacts(), h.leaderFacts(), h.quorumFacts(), h.membershipFacts())
+	for _, n := range h.nodes {
+		all = append(all, h.pauseFacts(n)...)
+		for i, p := range n.processes {
+			all = append(all, h.startFacts(n, p, i > 0)...)
+			all = append(all, h.endFacts(n, p)...)
+			all = append(all, reportFacts(n, p)...)
+		}
+	}
+
+	sortByTime(all)
+	h.placeQuorumLosses(all)
+	sortByTime(all)
+	return combine(all)
+}
+
+func sortByTime(all []*fact) {
+	slices.SortStableFunc(all, func(a, b *fact) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.topic, b.topic))
+	})
+}
+
+// placeQuorumLosses moves each loss of the quorum behind its cause. It is dated by the last
+// heartbeats, which can precede the fault that ends them.
+func (h *History) placeQuorumLosses(all []*fact) {
+	for i, loss := range all {
+		if loss.topic != quorumLosses {
+			continue
+		}
+		limit := loss.at + h.patience/2
+		for _, f := range all[i+1:] {
+			if f.at > limit {
+				break
+			}
+			if shutdowns <= f.topic && f.topic < quorumLosses {
+				loss.at = f.at
+			}
+		}
+	}
+}
+
+// combine joins the facts that say the same about different nodes at about the same time.
+func combine(all []*fact) (combined []*fact) {
+	type wording struct{ clause, quotation string }
+	latest := map[wording]*fact{}
+	for _, f := range all {
+		key := wording{f.plural, f.quotation}
+		same := latest[key]
+		isNear := same != nil && f.at-same.at < simultaneous
+		if f.plural == "" || !isNear || slices.Contains(same.nodes, f.nodes[0]) {
+			latest[key] = f
+			combined = append(combined, f)
+			continue
+		}
+
+		same.nodes = append(same.nodes, f.nodes...)
+		same.by = max(same.by, f.by)
+	}
+	return combined
+}
+
+func (h *History) startFacts(n *node, p *process, followsAnother bool) []*fact {
+	var f *fact
+	switch {
+	case p.beginning == beganEarlier:
+		return nil
+	case p.beginning == beganEmpty && h.isFounding(p.start):
+		f = h.comeback(p.start, emptyStarts, n.Node,
+			"{nodes} starts without any data", "{nodes} start without any data")
+	case p.beginning == beganEmpty:
+		f = h.comeback(p.start, emptyStarts, n.Node,
+			"{nodes} starts without any data, as on a new disk",
+			"{nodes} start without any data, as on new disks")
+		f.isFault = true
+	case followsAnother:
+		f = h.comeback(p.start, starts, n.Node, "{nodes} starts again", "{nodes} start again")
+	default:
+		f = h.comeback(p.start, starts, n.Node,
+			"{nodes} starts with its existing data", "{nodes} start with their existing data")
+		f.isFault = true
+	}
+	return []*fact{f}
+}
+
+func (h *History) endFacts(n *node, p *process) []*fact {
+	end := func(t topic, singular, plural string) *fact {
+		return h.fault(p.endsAt, t, n.Node, singular, plural)
+	}
+
+	// An idle node records only one line a minute.
+	how := " without a shutdown"
+	if p.endsBy == forever {
+		how += ", at this time or later"
+	} else if p.endsBy > p.endsAt {
+		how += ", between this time and {by}"
+	}
+
+	var f *fact
+	switch p.ending {
+	case unknownEnding:
+		return nil
+	case stopped:
+		f = end(shutdowns, "{nodes} shuts down", "{nodes} shut down")
+		if p.stopError != "" {
+			f = end(shutdowns, "{nodes} stops with the error ", "{nodes} stop with the error ")
+			f.quotation = quote(p.stopError)
+		}
+	case witnessed:
+		f = end(deaths, "{nodes} falls silent without recording a shutdown, as if killed",
+			"{nodes} fall silent without recording a shutdown, as if killed")
+	case unwitnessed:
+		how += ", as in a crash or a power cut"
+		f = end(deaths, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
+	case endedOrCopied:
+		how += ". That means a crash or a power cut, unless the files are copies"
+		f = end(lastLines, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
+		f.isFault = false
+	case frozen:
+		f = end(pauses, "{nodes} falls silent and records nothing more, as if paused",
+			"{nodes} fall silent and record nothing more, as if paused")
+	}
+	f.by = p.endsBy
+	return []*fact{f}
+}
+
+func (h *History) pauseFacts(n *node) (all []*fact) {
+	for _, pause := range n.pauses {
+		how := " nothing for " + durationText(pause.length()) + ", as if paused"
+		all = append(all, h.fault(pause.from, pauses, n.Node, "{nodes} records"+how, "{nodes} record"+how))
+
+		// After a pause that nobody has noticed, there is nothing to return from.
+		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
+			all = append(all, h.comeback(pause.to, returns, n.Node,
+				"{nodes} continues without a restart", "{nodes} continue without a restart"))
+		}
+	}
+	return all
+}
+
+// reportFacts returns the health conditions of a process, without their advice.
+func reportFacts(n *node, p *process) (all []*fact) {
+	listedAt := map[string]Time{}
+	for i := range p.events {
+		e := &p.events[i]
+		message, isReport := strings.CutPrefix(n.Note(e), events.Says)
+		if e.Kind != trace.Note || !isReport {
+			continue
+		}
+		message, _, _ = strings.Cut(message, "; ")
+
+		// A node repeats a condition whenever one of its details changes.
+		key := gistOf(message)
+		if at, isListed := listedAt[key]; isListed && e.At-at < repeatedReportTime {
+			continue
+		}
+		listedAt[key] = e.At
+
+		all = append(all, &fact{
+			at:        e.At,
+			topic:     reports,
+			nodes:     []uint8{n.Node},
+			singular:  "{nodes} reports ",
+			plural:    "{nodes} report ",
+			quotation: quote(message),
+			isFault:   true,
+		})
+	}
+	return all
+}
+
+// gistOf returns the first words of a message, without any numbers other than those of nodes.
+func gistOf(message string) string {
+	const words = 6
+	var kept []string
+	previous := ""
+	for word := range strings.FieldsSeq(message) {
+		if previous == "node" || !strings.ContainsFunc(word, unicode.IsDigit) {
+			kept = append(kept, word)
+		}
+		previous = word
+	}
+	return strings.Join(kept[:min(len(kept), words)], " ")
+}
+
+func (h *History) leaderFacts() (all []*fact) {
+	for i, t := range h.terms {
+		if i == 0 && !t.isDated {
+			continue // the recordings begin during this term
+		}
+
+		clause := "{nodes} leads"
+		outage, hadOutage := h.outageEndingAt(t.from)
+		switch {
+		case i > 0 && h.terms[i-1].leader() == t.leader():
+			// A leader sometimes takes a higher ballot, which nobody notices.
+			isSeamless := hadOutage && outage.length() < h.patience && !outage.mayBeLonger
+			if isSeamless || t.from-h.terms[i-1].to < h.patience && !hadOutage {
+				continue
+			}
+			clause += " again"
+		case i > 0 && h.terms[i-1].successor == t.leader():
+			clause = nodeText(h.terms[i-1].leader()) + " hands over, and " + clause
+		}
+
+		if !t.isDated {
+			clause += " by this time"
+		} else if length := outage.text(); hadOutage && length != "" {
+			clause += ", after " + length + " without a working leader"
+		}
+		all = append(all, &fact{
+			at:       t.from,
+			topic:    elections,
+			nodes:    []uint8{t.leader()},
+			singular: clause,
+			// After an outage, the fault that caused it begins the incident.
+			isFault: !h.isFounding(t.from) && outage.length() < h.patience,
+		})
+	}
+	return all
+}
+
+func (h *History) quorumFacts() (all []*fact) {
+	for _, o := range h.noQuorum {
+		// For a single voter, the line would repeat that it is down.
+		if o.length() <= h.patience || len(h.configAt(o.from).voters) == 1 || o.text() == "" {
+			continue
+		}
+
+		clause := "the cluster has no quorum for " + o.text()
+		if o.to == h.period.to {
+			clause = "the cluster has no quorum from here to the end of the trace"
+		}
+		all = append(all, &fact{at: o.from, topic: quorumLosses, singular: clause, isFault: true})
+	}
+	return all
+}
+
+func (h *History) membershipFacts() (all []*fact) {
+	for i, c := range h.configs {
+		if !c.isChange {
+			continue
+		}
+
+		clause := "the voters are now " + nodesText(c.voters, 0)
+		if previous := &h.configs[i-1]; !previous.isGuessed && previous.era+1 == c.era {
+			clause = describeChange(previous, &c)
+		}
+		all = append(all, &fact{at: c.from, topic: membershipChanges, singular: clause, isFault: true})
+	}
+	return all
+}
+
+func describeChange(old, now *config) string {
+	var changes []string
+	for _, id := range now.voters {
+		if disk, wasVoter := old.disks[id]; !wasVoter {
+			changes = append(changes, nodeText(id)+" becomes a voter")
+		} else if disk != now.disks[id] {
+			changes = append(changes, nodeText(id)+" gets its vote back, on a new disk")
+		}
+	}
+	for _, id := range old.voters {
+		if !slices.Contains(now.voters, id) {
+			changes = append(changes, nodeText(id)+" is removed from the voters")
+		}
+	}
+
+	if len(changes) == 0 {
+		return fmt.Sprintf("the configuration changes, and a write needs %d of the same voters", now.accept)
+	}
+	return clausesText(changes)
+}

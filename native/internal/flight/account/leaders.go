@@ -1,0 +1,209 @@
+package account
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// maxElectionTime is the longest time from a promise to a new leader's first message for which that
+// message still dates the election.
+const maxElectionTime = events.Second
+
+// A term is the time in which a node leads with one ballot.
+type term struct {
+	span
+	ballot     events.Ballot
+	isDated    bool  // it began at its from, rather than at some time before that
+	stepsDown  bool  // the leader has recorded the end of the term
+	successor  uint8 // the node that the leader has told to take over, or 0
+	promisedAt Time  // when a node last promised the ballot before the term began
+}
+
+func (t *term) leader() uint8 { return t.ballot.Owner() }
+
+// termsByBallot collects the signs of each leader.
+type termsByBallot map[events.Ballot]*term
+
+func (all termsByBallot) of(b events.Ballot) *term {
+	if all[b] == nil {
+		all[b] = &term{ballot: b, span: span{forever, 0}}
+	}
+	return all[b]
+}
+
+// see notes that a ballot's owner was leading at the given time.
+func (all termsByBallot) see(b events.Ballot, at Time) *term {
+	t := all.of(b)
+	t.from = min(t.from, at)
+	if !t.stepsDown {
+		t.to = max(t.to, at+1)
+	}
+	return t
+}
+
+// findTerms finds the terms, in the order of their times and their ballots.
+func (h *History) findTerms() {
+	all := termsByBallot{}
+	for _, n := range h.nodes {
+		for _, p := range n.processes {
+			n.addOwnTerms(all, p)
+		}
+	}
+	for _, n := range h.nodes {
+		n.addTermsOfPeers(all)
+	}
+
+	byTime := slices.SortedFunc(maps.Values(all), func(a, b *term) int {
+		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.ballot, b.ballot))
+	})
+	for _, t := range byTime {
+		last := len(h.terms) - 1
+		// A candidate can win so late that a higher ballot has already replaced it.
+		if t.from == forever || (last >= 0 && t.ballot < h.terms[last].ballot) {
+			continue
+		}
+		if last >= 0 {
+			h.terms[last].to = min(h.terms[last].to, t.from)
+		}
+		t.isDated = t.isDated || (t.promisedAt != 0 && t.from-t.promisedAt < maxElectionTime)
+		h.terms = append(h.terms, t)
+	}
+
+	// The recordings end between two heartbeats.
+	if last := len(h.terms) - 1; last >= 0 {
+		if t := h.terms[last]; !t.stepsDown && h.period.to-t.to < h.patience {
+			t.to = forever
+		}
+	}
+}
+
+// addOwnTerms adds the terms in which a process has led.
+func (n *node) addOwnTerms(all termsByBallot, p *process) {
+	var current *term
+	for i := range p.events {
+		e := &p.events[i]
+		isOwn := e.Ballot != 0 && e.Ballot.Owner() == n.Node
+		switch {
+		case e.Kind == trace.Lead && isOwn:
+			current = all.see(e.Ballot, e.At)
+			current.isDated = true
+		case isOwn && ((e.Kind == trace.Send && showsLeader(e)) || n.IsMark(e)):
+			current = all.see(e.Ballot, e.At)
+		case e.Kind == trace.StepDown && current != nil:
+			current.to = e.At
+			current.stepsDown = true
+			current.successor = successorOf(p.events[:i], e.At, current.ballot)
+			current = nil
+		}
+	}
+
+	if current != nil && !current.stepsDown {
+		current.to = max(current.to, p.endsBy+1)
+	}
+}
+
+// showsLeader reports whether a message with its sender's own ballot proves that the sender leads.
+func showsLeader(e *events.Event) bool {
+	return e.Message == events.Beat || e.Message == events.Accept
+}
+
+// successorOf returns the node to which a leader hands over as it steps down, or 0. Such a leader
+// tells all peers that it has no leader, and then sends its successor one more heartbeat with its
+// old ballot.
+func successorOf(before []events.Event, at Time, old events.Ballot) (successor uint8) {
+	for _, e := range slices.Backward(before) {
+		switch {
+		case e.At != at:
+			return 0
+		case e.Kind != trace.Send || e.Message != events.Beat:
+		case successor == 0 && e.Ballot == old:
+			successor = e.Peer
+		case e.Ballot == 0:
+			return successor
+		default:
+			return 0
+		}
+	}
+	return 0
+}
+
+// addTermsOfPeers adds what a node has seen of other leaders.
+func (n *node) addTermsOfPeers(all termsByBallot) {
+	for i := range n.Events {
+		e := &n.Events[i]
+		isFromLeader := e.Kind == trace.Deliver && showsLeader(e) && e.Ballot.Owner() == e.Peer
+		switch {
+		case e.Ballot.Owner() == 0:
+		case isFromLeader && !isSendUnrecorded(e):
+			// The leader's own recording has the exact time.
+		case isFromLeader, n.IsMark(e):
+			all.see(e.Ballot, e.At)
+		case e.Kind == trace.Promise:
+			if t := all.of(e.Ballot); e.At <= t.from {
+				t.promisedAt = max(t.promisedAt, e.At)
+			}
+		}
+	}
+}
+
+// termAt returns the last term that has begun by the given time, or nil. It may have ended.
+func (h *History) termAt(at Time) *term {
+	next, _ := slices.BinarySearchFunc(h.terms, at+1, func(t *term, at Time) int {
+		return cmp.Compare(t.from, at)
+	})
+	if next == 0 {
+		return nil
+	}
+	return h.terms[next-1]
+}
+
+// leaderAt returns the node that leads up to the given time, or 0.
+func (h *History) leaderAt(at Time) uint8 {
+	t := h.termAt(at)
+	switch {
+	case t == nil:
+		return 0
+	case at < t.to:
+		return t.leader()
+	case !t.stepsDown && at < t.to+minPatience: // its last message need not be a heartbeat
+		return t.leader()
+	}
+	return 0
+}
+
+// leaderFollowedBy returns the leader that a node follows once it has returned, or 0.
+func (h *History) leaderFollowedBy(id uint8, back Time) uint8 {
+	n := h.node(id)
+	t := h.termAt(back)
+	if n == nil || t == nil || t.leader() == id {
+		return 0
+	}
+	p := n.processAt(back)
+	if p == nil {
+		return 0
+	}
+
+	first, _ := slices.BinarySearchFunc(p.events, back, func(e events.Event, at Time) int {
+		return cmp.Compare(e.At, at)
+	})
+	until := min(n.readyAfter(back), t.to)
+	hasHeardLeader := false
+	for _, e := range p.events[first:] {
+		if e.At > until {
+			break
+		}
+		// A node that has been away still names its old leader, so wait for that leader's message.
+		isFromLeader := e.Kind == trace.Deliver && e.Ballot == t.ballot && e.Peer == t.leader()
+		if isFromLeader && showsLeader(&e) {
+			hasHeardLeader = true
+		}
+		if hasHeardLeader && e.Kind == trace.Send && e.Message == events.Beat && e.Ballot == t.ballot {
+			return t.leader()
+		}
+	}
+	return 0
+}

@@ -1,0 +1,200 @@
+package account
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+const (
+	// A process's patience is the longest gap between heartbeats that means nothing. It is this
+	// many of its usual intervals, which allows for a leader that beats half as often once it is a
+	// follower.
+	patienceInBeats = 4
+	minPatience     = 500 * events.Millisecond
+	// minBeats is the number of intervals that it takes to know the usual one.
+	minBeats = 4
+)
+
+// A node holds what one recording shows about its own node.
+type node struct {
+	Recording
+	processes []*process
+	// deliveries holds the messages from each peer, in the order of their times.
+	deliveries map[uint8][]*events.Event
+
+	watched spans // the recording has the node's heartbeats, so it would have those of a peer
+	covered spans // the recording shows whether the node is running; this includes its idle time
+	pauses  spans
+	absent  spans // the node is down or paused
+}
+
+// A beginning says how a process has started.
+type beginning uint8
+
+const (
+	beganEarlier beginning = iota // the oldest files have been deleted
+	beganWithData
+	beganEmpty
+)
+
+// A process is one execution of a node.
+type process struct {
+	events    []events.Event
+	beginning beginning
+	start     Time
+	firstSend Time // or its last event, if it has sent nothing
+	last      Time // of its last event
+	lastSend  *events.Event
+	patience  Time
+	beats     bool // it has sent enough heartbeats that their absence means something
+	endsIdle  bool // its last line is a mark, so it may have run for another minute
+
+	ending    ending
+	endsAt    Time   // the earliest time at which it can have ended
+	endsBy    Time   // the latest such time
+	stopError string // if it has stopped by itself
+}
+
+func readNode(r Recording) *node {
+	n := &node{Recording: r, deliveries: map[uint8][]*events.Event{}}
+	first := 0
+	for i := range r.Events {
+		e := &r.Events[i]
+		if e.Kind == trace.Deliver {
+			n.deliveries[e.Peer] = append(n.deliveries[e.Peer], e)
+		}
+		if i+1 == len(r.Events) || r.BeginsProcess(&r.Events[i+1]) {
+			n.processes = append(n.processes, n.readProcess(r.Events[first:i+1]))
+			first = i + 1
+		}
+	}
+
+	// The order differs from that of the files only if the clock was set back.
+	for _, all := range n.deliveries {
+		slices.SortStableFunc(all, func(a, b *events.Event) int { return cmp.Compare(a.At, b.At) })
+	}
+	n.watched = unite(n.watched)
+	n.pauses = unite(n.pauses)
+	return n
+}
+
+func (n *node) readProcess(all []events.Event) *process {
+	p := &process{events: all, start: all[0].At, endsIdle: n.IsMark(&all[len(all)-1])}
+	switch {
+	case all[0].Kind == trace.Restart:
+		p.beginning = beganWithData
+	case n.BeginsProcess(&all[0]):
+		p.beginning = beganEmpty
+	}
+
+	for i := range all {
+		e := &all[i]
+		p.last = max(p.last, e.At)
+		if e.Kind == trace.Send {
+			p.firstSend = cmp.Or(p.firstSend, e.At)
+			p.lastSend = e
+		}
+		if note := n.Note(e); e.Kind == trace.Note && strings.HasPrefix(note, events.Stops) {
+			p.ending = stopped
+			p.stopError = strings.TrimPrefix(note[len(events.Stops):], ": ")
+		}
+	}
+	p.firstSend = cmp.Or(p.firstSend, p.last)
+
+	interval, isKnown := usualBeatInterval(all)
+	p.beats = isKnown
+	p.patience = max(patienceInBeats*interval, minPatience)
+	n.findGaps(p)
+	return p
+}
+
+// usualBeatInterval returns the median time between two heartbeats to the same peer.
+func usualBeatInterval(all []events.Event) (interval Time, isKnown bool) {
+	var last [256]Time
+	var intervals []Time
+	for i := range all {
+		e := &all[i]
+		if e.Kind != trace.Send || e.Message != events.Beat {
+			continue
+		}
+		if last[e.Peer] != 0 && e.At > last[e.Peer] {
+			intervals = append(intervals, e.At-last[e.Peer])
+		}
+		last[e.Peer] = e.At
+	}
+
+	if len(intervals) < minBeats {
+		return 0, false
+	}
+	slices.Sort(intervals)
+	return intervals[len(intervals)/2], true
+}
+
+// findGaps tells the gaps between the events of a process apart. A gap is a pause, or idle time, or
+// a hole where a slow disk has made the recorder drop events.
+func (n *node) findGaps(p *process) {
+	watchedFrom := p.start
+	coveredFrom := p.start
+	previous := &p.events[0]
+	isAfterMark := false
+
+	for i := range p.events {
+		e := &p.events[i]
+		if n.IsMark(e) {
+			isAfterMark = true
+			continue
+		}
+
+		gap := span{previous.At, e.At}
+		switch {
+		case e.Kind == trace.Note && n.Note(e) == events.Wakes:
+			if length, err := time.ParseDuration(n.Value(e)); err == nil {
+				n.pauses = append(n.pauses, span{max(e.At-events.TimeOf(length), p.start), e.At})
+			}
+		case gap.length() <= p.patience:
+		// Notes have no numbers of their own, and the feed's note on dropped events takes one.
+		case e.Number-previous.Number > 2:
+			n.watched = append(n.watched, span{watchedFrom, gap.from + 1})
+			watchedFrom = gap.to
+			if !isAfterMark {
+				n.covered = append(n.covered, span{coveredFrom, gap.from + 1})
+				coveredFrom = gap.to
+			}
+		case p.beats && p.firstSend <= gap.from && p.beatsWithin(i, p.patience):
+			n.pauses = append(n.pauses, gap)
+		}
+
+		previous = e
+		isAfterMark = false
+	}
+
+	n.watched = append(n.watched, span{watchedFrom, previous.At + 1})
+	n.covered = append(n.covered, span{coveredFrom, p.last + 1})
+}
+
+// beatsWithin reports whether the process sends a heartbeat soon after its event i.
+func (p *process) beatsWithin(i int, limit Time) bool {
+	for _, e := range p.events[i:] {
+		if e.At > p.events[i].At+limit {
+			break
+		}
+		if e.Kind == trace.Send && e.Message == events.Beat {
+			return true
+		}
+	}
+	return false
+}
+
+// deliveriesDuring returns the messages that arrived from a peer during a span.
+func (n *node) deliveriesDuring(peer uint8, s span) []*events.Event {
+	all := n.deliveries[peer]
+	byTime := func(e *events.Event, at Time) int { return cmp.Compare(e.At, at) }
+	first, _ := slices.BinarySearchFunc(all, s.from, byTime)
+	end, _ := slices.BinarySearchFunc(all, s.to, byTime)
+	return all[first:max(first, end)]
+}

@@ -1,0 +1,183 @@
+package account
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// minClockOffset is the smallest offset between two clocks that shows in the times of an account.
+const minClockOffset = 100 * events.Millisecond
+
+// heading gives the period, and the faults that began before it.
+func (h *History) heading(period span, earlier []*fact) string {
+	from, to := utc(period.from), utc(period.to)
+	text := fmt.Sprintf("The trace covers %s, from %s to %s UTC.",
+		from.Format(time.DateOnly), from.Format(time.TimeOnly), to.Format(time.TimeOnly))
+	if !isWithinOneDay(period) {
+		text = fmt.Sprintf("The trace covers the time from %s to %s UTC.",
+			from.Format(time.DateTime), to.Format(time.DateTime))
+	}
+
+	if len(earlier) > 0 {
+		if troubles := h.troublesAt(period.from); len(troubles) > 0 {
+			text += " At its beginning, " + clausesText(troubles) + "."
+		}
+	}
+
+	for _, f := range slices.Backward(earlier) {
+		if f.isFault {
+			when := clockFor(span{f.at, period.to})(f.at)
+			return text + " The recordings also hold an earlier fault or change, at " + when +
+				", which `synod trace --last 0` includes."
+		}
+	}
+	return text
+}
+
+// troublesAt returns a clause for each lasting fault at the given time.
+func (h *History) troublesAt(at Time) (clauses []string) {
+	isMember := func(id uint8) bool { return h.removalOf(id, at) > at }
+	var down, silent []uint8
+	for _, n := range h.nodes {
+		p := n.processAt(at)
+		switch {
+		case !n.absent.contains(at) || !isMember(n.Node):
+		case p != nil && p.ending == stopped && p.last <= at:
+			down = append(down, n.Node)
+		default:
+			silent = append(silent, n.Node)
+		}
+	}
+
+	gone, rest := h.classifySilences()
+	for _, d := range gone {
+		if d.contains(at) && isMember(d.node) && !h.covers(d.node, at) && !slices.Contains(silent, d.node) {
+			silent = append(silent, d.node)
+		}
+	}
+
+	if len(down) > 0 {
+		clauses = append(clauses, nodesText(down, 0)+pick(down, " is down", " are down"))
+	}
+	if len(silent) > 0 {
+		clauses = append(clauses, nodesText(silent, 0)+pick(silent, " is silent", " are silent"))
+	}
+	rest = slices.DeleteFunc(rest, func(s silence) bool { return !s.contains(at) })
+	for _, c := range groupByNode(rest, 0) {
+		clauses = append(clauses, c.state(0))
+	}
+	return clauses
+}
+
+// closingRemarks describes the end of the period, and says what limits the account.
+func (h *History) closingRemarks(period span, facts []*fact) []string {
+	remarks := []string{h.outcome(period, facts), h.missingRecordings(period), h.clockRemark(period)}
+	return slices.DeleteFunc(remarks, func(text string) bool { return text == "" })
+}
+
+// outcome says that the period was calm, or else how it ends.
+func (h *History) outcome(period span, facts []*fact) string {
+	state := h.troublesAt(period.to)
+	isCalm := len(state) == 0 && len(h.troublesAt(period.from)) == 0 &&
+		!slices.ContainsFunc(facts, func(f *fact) bool { return f.isFault }) &&
+		h.timeWithoutLeader(period).length() <= h.patience
+
+	// The last line may be about recordings that end together, in which case nobody leads any more.
+	when := "At the end of the trace, "
+	mayHaveEnded := len(facts) > 0 && facts[len(facts)-1].topic == lastLines
+	if mayHaveEnded {
+		when = "Until then, "
+	}
+
+	switch now := h.serviceAt(period.to); {
+	case now == led && isCalm:
+		leads := nodeText(h.termAt(period.to).leader()) + " leads."
+		if mayHaveEnded {
+			return "Until then, the cluster is calm: the recordings show no fault, and " + leads
+		}
+		return "The cluster is calm: the recordings show no fault, and " + leads
+	case now == led:
+		state = slices.Insert(state, 0, nodeText(h.termAt(period.to).leader())+" leads")
+	case now == unknownService:
+		state = slices.Insert(state, 0, "the recordings show no working leader")
+	default:
+		clause := "there is no working leader"
+		if o, ok := h.outageEndingAt(period.to); ok && o.length() > h.patience && o.text() != "" {
+			clause = "there has been no working leader for " + o.text()
+		}
+		state = slices.Insert(state, 0, clause)
+	}
+	return when + clausesText(state) + "."
+}
+
+// missingRecordings names the nodes that take part in a period, but have no recording.
+func (h *History) missingRecordings(period span) string {
+	missing := map[uint8]bool{}
+	for _, n := range h.nodes {
+		for peer := range n.deliveries {
+			// A witness has no recorder. Its heartbeats never name a leader.
+			namesLeader := func(e *events.Event) bool { return e.Message == events.Beat && e.Ballot != 0 }
+			if slices.ContainsFunc(n.deliveries[peer], namesLeader) {
+				missing[peer] = true
+			}
+		}
+	}
+	for _, s := range h.silences {
+		missing[s.sender] = true
+	}
+	maps.DeleteFunc(missing, func(id uint8, _ bool) bool {
+		return h.node(id) != nil || h.removalOf(id, period.from) < period.from
+	})
+
+	nodes := slices.Collect(maps.Keys(missing))
+	if len(nodes) == 0 {
+		return ""
+	}
+	return sentence(nodesText(nodes, 0)+pick(nodes, " has", " have")+
+		" no recording here, so the account cannot tell a crash from a network cut there") +
+		pick(nodes, " To add it, pass its data directory, or copies of its flight-* files,",
+			" To add them, pass their data directories, or copies of their flight-* files,") +
+		" to `synod trace`."
+}
+
+// clockRemark says how the clocks of the nodes differ, if they do.
+func (h *History) clockRemark(period span) string {
+	var offsets, sentences []string
+	for _, n := range h.nodes {
+		switch {
+		case slices.Contains(h.clocks.Uncompared, n.Node):
+		case n.Ahead >= minClockOffset:
+			offsets = append(offsets, "that of "+nodeText(n.Node)+" is "+durationText(n.Ahead)+" ahead")
+		case n.Ahead <= -minClockOffset:
+			offsets = append(offsets, "that of "+nodeText(n.Node)+" is "+durationText(-n.Ahead)+" behind")
+		}
+	}
+	if len(offsets) > 0 {
+		sentences = append(sentences, "The nodes' clocks disagree. All times are by the clock of "+
+			nodeText(h.nodes[0].Node)+", while "+clausesText(offsets)+".")
+	}
+
+	for _, c := range h.clocks.Changes {
+		if c.At >= period.from {
+			sentences = append(sentences, fmt.Sprintf(
+				"The clock of node %d or %d has jumped or drifted, so times before %s can be wrong, and a jump can look like a pause.",
+				c.Nodes[0], c.Nodes[1], clockFor(period)(c.At)))
+			break
+		}
+	}
+
+	uncompared := slices.DeleteFunc(slices.Clone(h.clocks.Uncompared), func(id uint8) bool {
+		return h.node(id) == nil
+	})
+	if len(uncompared) > 0 {
+		sentences = append(sentences, fmt.Sprintf(
+			"No recorded message connects %s with %s, so their clocks could not be compared.",
+			nodesText(uncompared, 0), nodeText(h.nodes[0].Node)))
+	}
+	return strings.Join(sentences, " ")
+}

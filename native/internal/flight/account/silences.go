@@ -1,0 +1,137 @@
+package account
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// reconnectTime is how long the peers of a node can take to connect to it again.
+const reconnectTime = 3 * events.Second
+
+// A link is one direction between two nodes.
+type link struct{ sender, receiver uint8 }
+
+// A silence is a span in which a node heard nothing from a peer, and missed it.
+type silence struct {
+	link
+	span
+	heals bool // it ends with a message, rather than with the recording or the membership
+}
+
+// findSilences finds the silences of all links whose receiver has a recording.
+func (h *History) findSilences() {
+	h.byLink = map[link]spans{}
+	for _, n := range h.nodes {
+		suspicions := n.suspicions()
+		for _, peer := range slices.Sorted(maps.Keys(suspicions)) {
+			h.findSilencesOfLink(n, peer, unite(suspicions[peer]))
+		}
+	}
+}
+
+// suspicions returns the spans in which a node's failure detector suspected each peer.
+func (n *node) suspicions() map[uint8][]span {
+	all := map[uint8][]span{}
+	for _, p := range n.processes {
+		open := map[uint8]int{}
+		for i := range p.events {
+			e := &p.events[i]
+			index, isOpen := open[e.Peer]
+			switch note := n.Note(e); {
+			case note == trace.Suspects && !isOpen:
+				open[e.Peer] = len(all[e.Peer])
+				all[e.Peer] = append(all[e.Peer], span{e.At, p.last + 1})
+			case note == trace.Trusts && isOpen:
+				all[e.Peer][index].to = e.At
+				delete(open, e.Peer)
+			}
+		}
+	}
+	return all
+}
+
+func (h *History) findSilencesOfLink(n *node, peer uint8, suspected spans) {
+	l := link{sender: peer, receiver: n.Node}
+	deliveries := n.deliveries[peer]
+	for i, e := range deliveries {
+		s := silence{link: l, span: span{e.At, forever}}
+		if i+1 < len(deliveries) {
+			s.to = deliveries[i+1].At
+			s.heals = true
+		}
+
+		// Neither sign is enough alone. An idle or very busy node leaves out heartbeats, and a node
+		// suspects a peer that it hears but cannot dial.
+		isReal := s.length() > h.patience && len(suspected.overlapping(s.span)) > 0 &&
+			n.watched.includes(span{s.from, s.from + h.patience})
+		if !isReal {
+			continue
+		}
+
+		covered, _ := n.covered.around(s.from)
+		known := min(covered.to, h.removalOf(peer, s.from), h.removalOf(n.Node, s.from))
+		if known < s.to {
+			s.to = known
+			s.heals = false
+		}
+		if s.length() > h.patience {
+			h.silences = append(h.silences, s)
+			h.byLink[l] = append(h.byLink[l], s.span)
+		}
+	}
+}
+
+// areInContact reports whether nothing shows that one of two nodes misses the other.
+func (h *History) areInContact(a, b uint8, at Time) bool {
+	return !h.byLink[link{a, b}].contains(at) && !h.byLink[link{b, a}].contains(at)
+}
+
+// unexplainedSilences returns the parts of the silences in which neither end is known to be down or
+// paused, in the order of their beginnings.
+func (h *History) unexplainedSilences() (rest []silence) {
+	for _, s := range h.silences {
+		var explained []span
+		for _, id := range [...]uint8{s.sender, s.receiver} {
+			n := h.node(id)
+			if n == nil {
+				continue
+			}
+			for _, absence := range n.absent.overlapping(s.span) {
+				explained = append(explained, span{absence.from, n.readyAfter(absence.to)})
+			}
+		}
+
+		for _, part := range s.without(unite(explained)) {
+			if part.length() > h.patience && part.from+h.patience <= h.period.to {
+				rest = append(rest, silence{s.link, part, s.heals && part.to == s.to})
+			}
+		}
+	}
+
+	slices.SortStableFunc(rest, func(a, b silence) int { return cmp.Compare(a.from, b.from) })
+	return rest
+}
+
+// readyAfter returns when a node that has returned at the given time should be heard again. A new
+// process first replays its log.
+func (n *node) readyAfter(back Time) Time {
+	if p := n.processAt(back); p != nil {
+		back = max(back, p.firstSend)
+	}
+	return back + reconnectTime
+}
+
+// processAt returns the last process that has started by the given time, or nil.
+func (n *node) processAt(at Time) *process {
+	next, _ := slices.BinarySearchFunc(n.processes, at+1, func(p *process, at Time) int {
+		return cmp.Compare(p.start, at)
+	})
+	if next == 0 {
+		return nil
+	}
+	return n.processes[next-1]
+}
