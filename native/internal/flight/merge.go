@@ -133,7 +133,7 @@ func addToTraceReader(to *trace.Reader, stream *events.Stream, since events.Time
 		}
 
 		s.addEvent(e)
-		if e.Message != events.Beat && !stream.IsBookkeeping(e) {
+		if !e.IsBeat && !stream.IsBookkeeping(e) {
 			line = stream.AppendLine(line[:0], e)
 			to.Take(line)
 		}

@@ -68,7 +68,7 @@ func TestMergeOrdersEventsDespiteClockSkew(t *testing.T) {
 		"send deliver send crash deliver send lose restart", strings.Join(kinds, " "))
 	require.Equal(t, -time.Hour, merged.Nodes[1].Ahead)
 	require.Equal(t, 1, merged.Skipped)
-	require.NotContains(t, string(p.merge(time.Millisecond).Lines()), "lead")
+	require.NotContains(t, string(p.merge(time.Millisecond).Lines()), `"lead"`)
 }
 
 func TestMergedTraceHasOnlyCommandsSampledByAllNodes(t *testing.T) {

@@ -112,23 +112,11 @@ func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles [
 	}
 	f.healthWarnings = troubles
 
-	if ev.flightRecorder != nil {
-		ev.flightRecorder.noteContacts()
-		ev.repeatConfiguration(r)
+	if recorder := ev.flightRecorder; recorder != nil {
+		recorder.noteContacts()
+		// A quiet recorder would discard the line, so it writes it with its next mark.
+		if !recorder.quiet.isQuiet {
+			recorder.eventLines = recorder.appendMissingConfiguration(recorder.eventLines)
+		}
 	}
-}
-
-// repeatConfiguration gives each file of events a configuration. The file with the original event
-// is soon deleted, and an account needs the voters to say whether there was a quorum.
-func (ev *Events) repeatConfiguration(r *recording.Replica) {
-	f := ev.flightRecorder
-	if !f.fileLacksMembers {
-		return
-	}
-	f.fileLacksMembers = false
-	era := r.Era()
-	ev.beginConfigureLine(&era, events.Repeated)
-	ev.finishLine()
-	f.eventLines = append(append(f.eventLines, ev.lineBuf...), '\n')
-	f.NoteActivity()
 }

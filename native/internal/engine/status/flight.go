@@ -8,6 +8,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 const (
@@ -213,6 +214,21 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 	}
 	f.eventFileBytesLeft -= len(p.Bytes)
 	return true
+}
+
+// appendMissingConfiguration appends the configuration, unless the current file of events has it.
+// The file with the original event is soon deleted, and an account needs the voters to say whether
+// there was a quorum.
+func (f *Flight) appendMissingConfiguration(lines []byte) []byte {
+	if !f.fileLacksMembers || !f.replica.IsOpen() {
+		return lines
+	}
+	f.fileLacksMembers = false
+
+	era := f.replica.Era()
+	f.events.beginConfigureLine(&era, events.Repeated)
+	f.events.finishLine()
+	return append(append(lines, f.events.lineBuf...), '\n')
 }
 
 // beginReplicaInputsFile starts a new file for the replica's recorded inputs. The file begins with

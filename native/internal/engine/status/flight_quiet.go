@@ -117,17 +117,18 @@ func (f *Flight) workQuietly() {
 
 	if now >= q.markAt {
 		q.markAt = now + paxos.Time(events.MarkInterval)
-		f.queueEvents(flight.Part{Bytes: f.idleMark(), Sync: true})
+		lines := f.appendIdleMark(f.appendMissingConfiguration(nil))
+		f.queueEvents(flight.Part{Bytes: lines, Sync: true})
 	}
 }
 
-func (f *Flight) idleMark() []byte {
+func (f *Flight) appendIdleMark(lines []byte) []byte {
 	ev := f.events
 	ev.beginJSONLine(trace.Note)
 	ev.addBallotField(`,"ballot":`, liveLeaderBallot(f.replica))
 	ev.addTextField(`,"note":`, events.Idle)
 	ev.finishLine()
-	return append(ev.lineBuf, '\n')
+	return append(append(lines, ev.lineBuf...), '\n')
 }
 
 // queueHeldImage queues the state from which the inputs in memory can be replayed. It continues the

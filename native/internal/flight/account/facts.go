@@ -284,7 +284,7 @@ func (h *History) leaderFacts() (all []*fact) {
 				continue
 			}
 			clause += " again"
-		case i > 0 && h.terms[i-1].successor == t.leader():
+		case i > 0 && h.terms[i-1].successor == t.leader() && t.from-h.terms[i-1].to < maxElectionTime:
 			clause = nodeText(h.terms[i-1].leader()) + " hands over, and " + clause
 		}
 

@@ -91,7 +91,9 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 		case e.Kind == trace.Lead && isOwn:
 			current = all.see(e.Ballot, e.At)
 			current.isDated = true
-		case isOwn && ((e.Kind == trace.Send && showsLeader(e)) || n.IsMark(e)):
+		case isOwn && e.IsBeat && successorOf(p.events[:i+1], e.At, e.Ballot) != 0:
+			// This is a hand-over. A node can win and hand over in one step, without ever leading.
+		case isOwn && ((e.Kind == trace.Send && e.IsBeat) || n.IsMark(e)):
 			current = all.see(e.Ballot, e.At)
 		case e.Kind == trace.StepDown && current != nil:
 			current.to = e.At
@@ -102,13 +104,8 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 	}
 
 	if current != nil && !current.stepsDown {
-		current.to = max(current.to, p.endsBy+1)
+		current.to = max(current.to, p.endsBy)
 	}
-}
-
-// showsLeader reports whether a message with its sender's own ballot proves that the sender leads.
-func showsLeader(e *events.Event) bool {
-	return e.Message == events.Beat || e.Message == events.Accept
 }
 
 // successorOf returns the node to which a leader hands over as it steps down, or 0. Such a leader
@@ -119,7 +116,7 @@ func successorOf(before []events.Event, at Time, old events.Ballot) (successor u
 		switch {
 		case e.At != at:
 			return 0
-		case e.Kind != trace.Send || e.Message != events.Beat:
+		case e.Kind != trace.Send || !e.IsBeat:
 		case successor == 0 && e.Ballot == old:
 			successor = e.Peer
 		case e.Ballot == 0:
@@ -135,7 +132,7 @@ func successorOf(before []events.Event, at Time, old events.Ballot) (successor u
 func (n *node) addTermsOfPeers(all termsByBallot) {
 	for i := range n.Events {
 		e := &n.Events[i]
-		isFromLeader := e.Kind == trace.Deliver && showsLeader(e) && e.Ballot.Owner() == e.Peer
+		isFromLeader := e.Kind == trace.Deliver && e.IsBeat && e.Ballot.Owner() == e.Peer
 		switch {
 		case e.Ballot.Owner() == 0:
 		case isFromLeader && !isSendUnrecorded(e):
@@ -198,10 +195,10 @@ func (h *History) leaderFollowedBy(id uint8, back Time) uint8 {
 		}
 		// A node that has been away still names its old leader, so wait for that leader's message.
 		isFromLeader := e.Kind == trace.Deliver && e.Ballot == t.ballot && e.Peer == t.leader()
-		if isFromLeader && showsLeader(&e) {
+		if isFromLeader && e.IsBeat {
 			hasHeardLeader = true
 		}
-		if hasHeardLeader && e.Kind == trace.Send && e.Message == events.Beat && e.Ballot == t.ballot {
+		if hasHeardLeader && e.Kind == trace.Send && e.IsBeat && e.Ballot == t.ballot {
 			return t.leader()
 		}
 	}

@@ -29,6 +29,7 @@ type node struct {
 
 	watched spans // the recording has the node's heartbeats, so it would have those of a peer
 	covered spans // the recording shows whether the node is running; this includes its idle time
+	sampled spans // the node was so busy that it left out events
 	pauses  spans
 	absent  spans // the node is down or paused
 }
@@ -79,6 +80,7 @@ func readNode(r Recording) *node {
 		slices.SortStableFunc(all, func(a, b *events.Event) int { return cmp.Compare(a.At, b.At) })
 	}
 	n.watched = unite(n.watched)
+	n.sampled = unite(n.sampled)
 	n.pauses = unite(n.pauses)
 	return n
 }
@@ -119,7 +121,7 @@ func usualBeatInterval(all []events.Event) (interval Time, isKnown bool) {
 	var intervals []Time
 	for i := range all {
 		e := &all[i]
-		if e.Kind != trace.Send || e.Message != events.Beat {
+		if e.Kind != trace.Send || !e.IsBeat {
 			continue
 		}
 		if last[e.Peer] != 0 && e.At > last[e.Peer] {
@@ -145,8 +147,8 @@ func (n *node) findGaps(p *process) {
 
 	for i := range p.events {
 		e := &p.events[i]
-		if n.IsMark(e) {
-			isAfterMark = true
+		if n.IsBookkeeping(e) {
+			isAfterMark = isAfterMark || n.IsMark(e)
 			continue
 		}
 
@@ -157,7 +159,10 @@ func (n *node) findGaps(p *process) {
 				n.pauses = append(n.pauses, span{max(e.At-events.TimeOf(length), p.start), e.At})
 			}
 		case gap.length() <= p.patience:
-		// Notes have no numbers of their own, and the feed's note on dropped events takes one.
+			// The live feed gets a note on dropped events, which takes a number.
+			if e.Every > 1 || e.Number-previous.Number == 2 {
+				n.noteSampling(gap)
+			}
 		case e.Number-previous.Number > 2:
 			n.watched = append(n.watched, span{watchedFrom, gap.from + 1})
 			watchedFrom = gap.to
@@ -177,13 +182,21 @@ func (n *node) findGaps(p *process) {
 	n.covered = append(n.covered, span{coveredFrom, p.last + 1})
 }
 
+func (n *node) noteSampling(s span) {
+	if last := len(n.sampled) - 1; last >= 0 && n.sampled[last].to == s.from {
+		n.sampled[last].to = s.to
+	} else {
+		n.sampled = append(n.sampled, s)
+	}
+}
+
 // beatsWithin reports whether the process sends a heartbeat soon after its event i.
 func (p *process) beatsWithin(i int, limit Time) bool {
 	for _, e := range p.events[i:] {
 		if e.At > p.events[i].At+limit {
 			break
 		}
-		if e.Kind == trace.Send && e.Message == events.Beat {
+		if e.Kind == trace.Send && e.IsBeat {
 			return true
 		}
 	}

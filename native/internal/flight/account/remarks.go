@@ -121,7 +121,7 @@ func (h *History) missingRecordings(period span) string {
 	for _, n := range h.nodes {
 		for peer := range n.deliveries {
 			// A witness has no recorder. Its heartbeats never name a leader.
-			namesLeader := func(e *events.Event) bool { return e.Message == events.Beat && e.Ballot != 0 }
+			namesLeader := func(e *events.Event) bool { return e.IsBeat && e.Ballot != 0 }
 			if slices.ContainsFunc(n.deliveries[peer], namesLeader) {
 				missing[peer] = true
 			}

@@ -66,9 +66,7 @@ func (h *History) findSilencesOfLink(n *node, peer uint8, suspected spans) {
 
 		// Neither sign is enough alone. An idle or very busy node leaves out heartbeats, and a node
 		// suspects a peer that it hears but cannot dial.
-		isReal := s.length() > h.patience && len(suspected.overlapping(s.span)) > 0 &&
-			n.watched.includes(span{s.from, s.from + h.patience})
-		if !isReal {
+		if !h.lacksHeartbeats(n, s.span) || len(suspected.overlapping(s.span)) == 0 {
 			continue
 		}
 
@@ -83,6 +81,21 @@ func (h *History) findSilencesOfLink(n *node, peer uint8, suspected spans) {
 			h.byLink[l] = append(h.byLink[l], s.span)
 		}
 	}
+}
+
+// lacksHeartbeats reports whether a node would have recorded a heartbeat of a peer in a span, if
+// any had arrived.
+func (h *History) lacksHeartbeats(n *node, gap span) bool {
+	// Even a node that leaves out events does not miss all messages of a peer for this long.
+	const certainPatiences = 3
+
+	if gap.length() <= h.patience || !n.watched.includes(span{gap.from, gap.from + h.patience}) {
+		return false
+	}
+	if gap.length() > certainPatiences*h.patience {
+		return true
+	}
+	return slices.ContainsFunc(gap.without(n.sampled), func(s span) bool { return s.length() > h.patience })
 }
 
 // areInContact reports whether nothing shows that one of two nodes misses the other.

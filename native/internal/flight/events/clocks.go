@@ -114,7 +114,7 @@ func findCrossings(streams []*Stream) [][][]crossing {
 				// Two processes of a node can use the same ID, so compare the messages too.
 				send := sends[e.ID]
 				isSame := send != nil && send.Peer == receiver.Node &&
-					send.Ballot == e.Ballot && send.Message == e.Message
+					send.Ballot == e.Ballot && send.IsBeat == e.IsBeat
 				if isSame {
 					all[from][to] = append(all[from][to], crossing{e, send.At})
 				}

@@ -58,16 +58,6 @@ type Ballot int64
 // Owner returns the node that leads, or campaigns, with the ballot.
 func (b Ballot) Owner() uint8 { return uint8(b) }
 
-// A Message is a kind of message.
-type Message uint8
-
-// These are the kinds of messages that show who leads.
-const (
-	OtherMessage Message = iota
-	Beat
-	Accept
-)
-
 // An Event is one line of a recording.
 type Event struct {
 	At     Time
@@ -82,9 +72,9 @@ type Event struct {
 	offset uint32 // of the line in the recording
 	texts  uint32 // 1 + an index into Stream.texts, or 0
 
-	Kind    trace.Kind
-	Message Message
-	Peer    uint8 // the other end of a message, or the node that a note is about
+	Kind   trace.Kind
+	IsBeat bool  // the message is a heartbeat
+	Peer   uint8 // the other end of a message, or the node that a note is about
 }
 
 // A Stream holds the events of one node, in the order of its files.
@@ -126,6 +116,7 @@ func (s *Stream) add(f *fields, offset int) {
 		Every:  uint32(f.every),
 		Kind:   kindsByName[string(f.kind)],
 		Peer:   parseNode(f.to),
+		IsBeat: string(f.message) == "beat",
 		offset: uint32(offset),
 	}
 
@@ -135,13 +126,6 @@ func (s *Stream) add(f *fields, offset int) {
 	case trace.Note, trace.Configure:
 		s.texts = append(s.texts, texts{string(f.note), string(f.value)})
 		e.texts = uint32(len(s.texts))
-	}
-
-	switch string(f.message) {
-	case "beat":
-		e.Message = Beat
-	case "accept":
-		e.Message = Accept
 	}
 
 	if s.Node == 0 {
