@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/request"
 	"github.com/synodlab/synod/native/internal/engine/status"
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/metric"
 )
@@ -110,6 +111,21 @@ func (n *Node) ReadFlightFile(name string) ([]byte, error) {
 		return nil, ErrNoFlight
 	}
 	return n.loop.flightRecorder.Store.Read(name)
+}
+
+// WrittenFlightRecording returns what the flight recorder has written so far, which is the part
+// that would survive a kill. The simulator calls it, because its recorders have no files.
+func (n *Node) WrittenFlightRecording() (r flight.Recording) {
+	f := n.loop.flightRecorder
+	if f == nil {
+		return r
+	}
+	for _, name := range f.Store.Names() {
+		if b, err := f.Store.Read(name); err == nil {
+			r.Add(name, b)
+		}
+	}
+	return r
 }
 
 // HasSideFile reports whether a file written by SaveSideFile still exists and is still valid. Older

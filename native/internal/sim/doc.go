@@ -40,6 +40,9 @@
 // A fourth (oldvotes.go) checks that no election revives a write that timed out before all nodes
 // last ran together.
 //
+// A fifth (accountoracle.go) reads the account that `synod trace` would give of the run, also with
+// skewed clocks and missing recordings. No sentence may be false, and no new leader may be missing.
+//
 // # Overload
 //
 // The overload tests limit a link, a disk or the state machine, and offer 1.3, 2, 4 and 10 times

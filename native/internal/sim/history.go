@@ -65,6 +65,7 @@ func (o *replicaObserver) Opened(c *paxos.Config, r *paxos.Replica) {
 // has started successfully. The checker treats replayed records as durable. However, a killed
 // process may have left the record unsynced, and the log is synced only at the end of the replay.
 func (o *replicaObserver) Replayed(rec *paxos.Record) {
+	o.process.world.truth.noteReplay(o.process)
 	kept := *rec
 	kept.Entries = slices.Clone(rec.Entries)
 	for i := range kept.Entries {
@@ -121,6 +122,7 @@ func (o *replicaObserver) Received(m *paxos.Message) {
 		o.invariants.Believe(from, m)
 	}
 	o.invariants.Received(from, m)
+	w.truth.noteMessage(o.process, m)
 	if o.started {
 		o.conformanceMonitor().Stepped(o.diskID, from, 0, m)
 	}
@@ -131,6 +133,7 @@ func (o *replicaObserver) Drained(out *paxos.Output) {
 	if o.started {
 		o.process.machine.diskWrites.add(out.Write)
 		w.noteVotes(out.Write)
+		w.truth.noteOutput(o.process, o.replica, out)
 		w.checkReplacements(o.process, o.replica, out)
 		o.process.chargeDiskAndApplyTime(out)
 		o.invariants.Drained(o.diskID, o.replica, out)

@@ -152,6 +152,14 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 		}
 	}
 
+	if o.Idle {
+		p.Clients = 0
+		p.Duration = 4 * time.Minute
+		p.FaultPause = 100 * time.Second
+		p.Faults = []string{"crash", "power cut everywhere", "clean restart", "pause", partitionFault}
+		p.Diverges = false
+	}
+
 	if o.Calm {
 		p = Plan{
 			Nodes:         3,

@@ -63,6 +63,7 @@ type Process struct {
 	fileSystem      *memfs.FS
 	network         *simTransport
 	replicaObserver *replicaObserver
+	life            *processLife // nil unless the run keeps a groundTruth
 
 	startedAt            time.Duration
 	dead, paused         bool

@@ -21,11 +21,15 @@ import (
 
 // Run simulates the key-value store with one seed.
 func Run(seed uint64, o sim.Options) *sim.Result {
+	o.ChecksAccount = true
 	return sim.Run(seed, o, func(w *sim.World) sim.Service {
 		s := newKVWorkload(w).(*kvWorkload)
 		// A third of the runs begin at level 0, like the clusters of earlier releases.
 		if seed%3 != 0 {
 			s.initialLevel = node.DefaultInitialLevel
+		}
+		if o.Idle {
+			s.historyRetention = 0 // the commands that compact the history would keep a node busy
 		}
 		// The markers of a deletion stay until a later revision is compacted, so they must fit.
 		if w.Plan.QuotaBytes > 0 && s.sendsLargeRequests {

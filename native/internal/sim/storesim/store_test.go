@@ -44,10 +44,30 @@ func TestSimulationWithFixedSeedsPassesAndIsDeterministic(t *testing.T) {
 	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
 }
 
+// Every run checks the account of its flight recordings. In these runs, the recorders are quiet
+// when most faults begin.
+func TestAccountsOfIdleClustersAreTrue(t *testing.T) {
+	testenv.Slow(t)
+	all := seeds.Range{First: 1, Count: 12}
+	if os.Getenv("SYNOD_SOAK") != "" {
+		all.Count = 200
+	}
+	r := sim.RunAll(t.Context(), &all, func(seed uint64) *sim.Result {
+		return Run(seed, sim.Options{Idle: true})
+	})
+	for _, x := range r.Failed {
+		t.Errorf("seed %d: %s: %s", x.Seed, x.Failure.Name, x.Failure.Detail)
+	}
+}
+
 func TestSeedsWithMembershipChangesPass(t *testing.T) {
 	runSeedsWith(t, 600, func(p sim.Plan) bool {
 		return slices.Contains(p.Faults, "membership change")
 	})
+}
+
+func TestSeedsWithSeveralNodesPass(t *testing.T) {
+	runSeedsWith(t, 80, func(p sim.Plan) bool { return p.Nodes >= 3 })
 }
 
 func TestSeedsWithDivergencePass(t *testing.T) {

@@ -1,0 +1,245 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// An accountView is what an operator has at hand after a run: the flight files on the current disks
+// of some machines, whose clocks may be wrong.
+type accountView struct {
+	*groundTruth
+	world *World
+	nodes []paxos.NodeID
+	skew  [paxos.MaxNodes]time.Duration
+	// slack is how wrong a time may be. Heartbeats date events only to within their interval.
+	slack time.Duration
+
+	lines []account.Line // all of them, without any shortening
+}
+
+// checkAccounts checks the accounts of the run that several operators would get.
+func (w *World) checkAccounts() *Failure {
+	for _, p := range w.processes() {
+		p.life.takeRecording(p)
+	}
+
+	if problem := w.checkQuietRecorders(); problem != "" {
+		return &Failure{Name: "flight recorder", At: w.now, Detail: problem}
+	}
+
+	random := newRandom(w.result.Seed)
+	for _, isComplete := range []bool{true, false} {
+		v := w.newAccountView(random, isComplete)
+		if problem := v.check(isComplete); problem != "" {
+			return &Failure{Name: "account", At: w.now, Detail: v.describe(problem)}
+		}
+	}
+	return nil
+}
+
+// checkQuietRecorders checks that the recorders of an idle run have fallen quiet, and that their
+// inputs can be replayed although they have gaps.
+func (w *World) checkQuietRecorders() string {
+	if !w.options.Idle {
+		return ""
+	}
+
+	hasMark := false
+	for _, l := range w.truth.lives {
+		hasMark = hasMark || bytes.Contains(l.flightEvents, []byte(events.Idle))
+		player := paxos.NewPlayer(1 << 30)
+		if _, err := player.Play(l.flightInputs); err != nil || player.Comparison().Different > 0 {
+			return fmt.Sprintf("the inputs of node %d from %v on replay differently: %v", l.id, l.from, err)
+		}
+	}
+	if !hasMark {
+		return "no recorder has fallen quiet"
+	}
+	return ""
+}
+
+func (w *World) newAccountView(random *rand.Rand, isComplete bool) *accountView {
+	v := &accountView{
+		groundTruth: w.truth,
+		world:       w,
+		slack:       w.Plan.Election/2 + 2*w.Plan.LinkTime + 200*time.Millisecond,
+	}
+	isSkewed := random.IntN(2) == 0
+	for _, m := range w.machines {
+		if m == nil || len(v.flightEventsOf(m.ID)) == 0 || (!isComplete && random.IntN(3) == 0) {
+			continue
+		}
+		v.nodes = append(v.nodes, m.ID)
+		if isSkewed {
+			limit := int64(Pick(random, 50*time.Millisecond, 5*time.Second, 48*time.Hour))
+			v.skew[m.ID] = time.Duration(random.Int64N(2*limit) - limit)
+		}
+	}
+	return v
+}
+
+// isRecorded reports whether the view has the events of a process.
+func (v *accountView) isRecorded(l *processLife) bool {
+	return slices.Contains(v.nodes, l.id) && l.disk == v.world.machines[l.id].disk &&
+		len(l.flightEvents) > 0
+}
+
+func (v *accountView) flightEventsOf(id paxos.NodeID) (lines []byte) {
+	for _, l := range v.lives {
+		if l.id == id && l.disk == v.world.machines[id].disk {
+			lines = append(lines, l.flightEvents...)
+		}
+	}
+	return lines
+}
+
+func (v *accountView) reconstruct() (*account.History, events.Clocks) {
+	var streams []*events.Stream
+	var recordings []account.Recording
+	for _, id := range v.nodes {
+		s := events.Parse(v.flightEventsOf(id))
+		for i := range s.Events {
+			s.Events[i].At += events.TimeOf(v.skew[id])
+		}
+		streams = append(streams, s)
+		recordings = append(recordings, account.Recording{Stream: s, Dead: v.world.machines[id].process == nil})
+	}
+	clocks := events.Align(streams)
+	return account.Reconstruct(recordings, clocks), clocks
+}
+
+// check returns the first problem of the view's account, or "".
+func (v *accountView) check(isComplete bool) string {
+	if len(v.nodes) == 0 {
+		return ""
+	}
+	history, clocks := v.reconstruct()
+	v.lines = history.Account(0, math.MaxInt32)
+
+	// The account says that it cannot compare these clocks, so nothing can be expected of its times.
+	for _, id := range clocks.Uncompared {
+		if v.skew[id] != v.skew[v.nodes[0]] {
+			return ""
+		}
+	}
+
+	for _, line := range v.lines {
+		if problem := v.checkLine(line); problem != "" {
+			return fmt.Sprintf("%s: %s %s", problem, line.Clock, line.Text)
+		}
+	}
+	if problem := v.checkShortened(history.Account(0, account.MaxLines)); problem != "" {
+		return problem
+	}
+	if isComplete {
+		return v.checkNothingIsMissing()
+	}
+	return ""
+}
+
+// timeOf converts a time of the account, which is by the first node's clock, to the run's time.
+func (v *accountView) timeOf(at events.Time) time.Duration {
+	return time.UnixMicro(int64(at)).Sub(simulationStartTime) - v.skew[v.nodes[0]]
+}
+
+var (
+	electionPattern = regexp.MustCompile(`(?i)^(?:node \d+ hands over, and )?node (\d+) leads`)
+	countedPattern  = regexp.MustCompile(`only counts .*?(\d+) elections?\b`)
+)
+
+// checkShortened checks that the short account lists or counts every election of the long one.
+func (v *accountView) checkShortened(short []account.Line) string {
+	if len(short) > account.MaxLines {
+		return fmt.Sprintf("the account has %d lines", len(short))
+	}
+	count := func(lines []account.Line) (elections int) {
+		for _, line := range lines {
+			if counted := countedPattern.FindStringSubmatch(line.Text); counted != nil {
+				n, _ := strconv.Atoi(counted[1])
+				elections += n
+			} else if electionPattern.MatchString(line.Text) {
+				elections++
+			}
+		}
+		return elections
+	}
+	if count(short) != count(v.lines) {
+		return fmt.Sprintf("the short account has %d of %d elections", count(short), count(v.lines))
+	}
+	return ""
+}
+
+// checkNothingIsMissing checks that the account names each new leader, and each long pause.
+func (v *accountView) checkNothingIsMissing() string {
+	hasLine := func(during interval, id paxos.NodeID, words string) bool {
+		return slices.ContainsFunc(v.lines, func(line account.Line) bool {
+			c := v.newClaim(line)
+			return during.overlaps(v.around(c.at)) && strings.Contains(line.Text, words) &&
+				slices.ContainsFunc(c.nodes, func(n []paxos.NodeID) bool { return slices.Contains(n, id) })
+		})
+	}
+
+	var previous *reign
+	for _, r := range v.reigns {
+		if previous != nil && r.ballot < previous.ballot {
+			continue // it has won too late to matter
+		}
+		isChange := previous != nil && previous.life.id != r.life.id
+		if isChange && v.leavesEvidence(r) && v.leavesEvidence(previous) &&
+			!hasLine(r.interval, r.life.id, " leads") {
+			return fmt.Sprintf("the account omits that node %d leads from %v on", r.life.id, r.from)
+		}
+		previous = r
+	}
+
+	for _, l := range v.lives {
+		for _, pause := range l.pauses {
+			isWritten := v.isRecorded(l) && !l.lostEvents && min(l.to, v.world.now)-pause.to > time.Second
+			isLong := pause.to-pause.from > 1100*time.Millisecond && pause.from > l.recordedFrom
+			if isLong && isWritten && !hasLine(pause, l.id, "as if paused") {
+				return fmt.Sprintf("the account omits the pause of node %d at %v", l.id, pause.from)
+			}
+		}
+	}
+	return ""
+}
+
+// leavesEvidence reports whether the recordings must show a reign. A leader can die before it has
+// written anything or has reached anybody, and its disk can be replaced.
+func (v *accountView) leavesEvidence(r *reign) bool {
+	written := interval{r.from, r.from + v.slack}
+	if r.to == r.from {
+		return false
+	}
+	isKept := v.isRecorded(r.life) && r.life.recordedFrom <= r.from
+	if isKept && !r.life.lostEvents && !r.life.isPausedDuring(written) {
+		return min(r.life.to, v.world.now) > written.to
+	}
+
+	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
+		late := interval{max(r.from+2*v.slack, l.recordedFrom), min(r.to, l.to, v.world.now) - time.Second}
+		return v.isRecorded(l) && !l.lostEvents && len(l.pauses) == 0 &&
+			l.heardDuring(r.life.id, late)
+	})
+}
+
+func (v *accountView) describe(problem string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\nThe account of nodes %v is:", problem, v.nodes)
+	for _, line := range v.lines {
+		fmt.Fprintf(&b, "\n%10.3f %s", v.timeOf(line.At).Seconds(), line.Text)
+	}
+	return b.String()
+}

@@ -1,0 +1,320 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// This file says when each kind of clause in an account is true.
+
+// sharedLineTime is how far apart the events can be that one line reports of several nodes.
+const sharedLineTime = 500 * time.Millisecond
+
+func (v *accountView) around(at time.Duration) interval {
+	return interval{at - v.slack, at + v.slack + sharedLineTime}
+}
+
+func (c claim) isNow(at time.Duration) bool { return c.around(c.at).overlaps(interval{at, at}) }
+
+func (v *accountView) anyLife(id paxos.NodeID, holds func(*processLife) bool) bool {
+	return slices.ContainsFunc(v.lives, func(l *processLife) bool { return l.id == id && holds(l) })
+}
+
+// heard reports whether a recorded process of one node, or of any node if the receiver is 0, got a
+// message from a sender during an interval.
+func (v *accountView) heard(receiver, sender paxos.NodeID, during interval) bool {
+	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
+		// A killed process has not written its last events.
+		written := during
+		written.from = max(during.from, l.recordedFrom)
+		written.to = min(during.to, min(l.to, v.world.now)-time.Second)
+		isReceiver := receiver == 0 || l.id == receiver
+		return isReceiver && v.isRecorded(l) && !l.lostEvents && l.heardDuring(sender, written)
+	})
+}
+
+// everHeard is like heard, but also counts messages that may not have been recorded.
+func (v *accountView) everHeard(receiver, sender paxos.NodeID, during interval) bool {
+	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
+		return (receiver == 0 || l.id == receiver) && l.heardDuring(sender, during)
+	})
+}
+
+// isSilent reports whether a receiver hears nothing from a sender for at least a third of a second,
+// at about the time of a claim. That is more than the time between two heartbeats.
+func (c claim) isSilent(receiver, sender paxos.NodeID) bool {
+	const length, step = 330 * time.Millisecond, 10 * time.Millisecond
+	during := c.around(c.at)
+	for from := during.from - length; from <= during.to; from += step {
+		if !c.heard(receiver, sender, interval{from, from + length}) {
+			return true
+		}
+	}
+	return false
+}
+
+// isRunning reports whether a node has a process that runs at about the time of a claim, and for a
+// while after it.
+func (c claim) isRunning(id paxos.NodeID) bool {
+	later := c.at + sharedLineTime
+	return c.anyLife(id, func(l *processLife) bool {
+		isFrozen := slices.ContainsFunc(l.pauses, func(p interval) bool {
+			return p.from < c.at+c.slack/2 && p.to > later+c.slack
+		})
+		return l.from <= c.at+c.slack && l.to >= later-c.slack/2 && !isFrozen
+	})
+}
+
+func (c claim) allPairs(holds func(a, b paxos.NodeID) bool) bool {
+	return all(c.nodes[0], func(a paxos.NodeID) bool {
+		return all(c.nodes[1], func(b paxos.NodeID) bool { return holds(a, b) })
+	})
+}
+
+func (c claim) lacksRecording() bool {
+	return all(c.nodes[0], func(id paxos.NodeID) bool {
+		return c.world.machines[id] != nil && !slices.Contains(c.accountView.nodes, id)
+	})
+}
+
+func (c claim) namesFirstClock() bool { return c.nodes[0][0] == c.accountView.nodes[0] }
+
+func (c claim) isClockOff() bool {
+	ahead := c.skew[c.nodes[0][0]] - c.skew[c.accountView.nodes[0]]
+	if strings.HasSuffix(c.text, "behind") {
+		ahead = -ahead
+	}
+	// Long durations are rounded to seconds or minutes.
+	return (ahead - c.durations[0]).Abs() <= c.slack+c.durations[0]/100
+}
+
+func (c claim) startsEmpty(l *processLife) bool    { return c.isNow(l.from) && l.startedEmpty }
+func (c claim) startsWithData(l *processLife) bool { return c.isNow(l.from) && !l.startedEmpty }
+
+// stops allows for a process that waits for a stalled disk after it has stopped serving.
+func (c claim) stops(l *processLife) bool {
+	return l.stopped && l.from <= c.at+c.slack && l.to >= c.at-c.slack &&
+		(c.isNow(l.to) || c.isSilent(0, l.id) || l.isPausedDuring(interval{c.at, l.to}))
+}
+
+// isKilled checks the time of a death too, unless the process had other reasons to be silent.
+func (c claim) isKilled(l *processLife) bool {
+	if l.to == foreverDuration || l.from > c.at+c.slack || bytes.Contains(l.flightEvents, []byte(`"stops`)) {
+		return false
+	}
+	isExcused := l.lostEvents || l.isPausedDuring(interval{c.at, l.to})
+	return c.isNow(l.to) || (isExcused && l.to > c.at)
+}
+
+func (c claim) endsUnseen(l *processLife) bool {
+	if strings.Contains(c.text, "or later") {
+		c.times = []time.Duration{foreverDuration}
+	} else if !strings.Contains(c.text, "between") {
+		return c.isKilled(l)
+	}
+	latest := c
+	latest.at = min(max(l.to, c.at), c.at+c.times[0])
+	return latest.isKilled(l) || c.isKilled(l) ||
+		(l.to != foreverDuration && l.isPausedDuring(interval{c.at, latest.at}))
+}
+
+// isPaused allows for pauses that follow each other too closely for a heartbeat.
+func (c claim) isPaused(l *processLife) bool {
+	// A single node records only every half second.
+	c.slack += 500 * time.Millisecond
+	begins := slices.ContainsFunc(l.pauses, func(p interval) bool { return c.isNow(p.from) })
+	c.at += c.durations[0]
+	return begins && c.continues(l)
+}
+
+func (c claim) staysPaused(l *processLife) bool {
+	return slices.ContainsFunc(l.pauses, func(p interval) bool {
+		return c.isNow(p.from) && p.to > c.world.now-time.Second
+	})
+}
+
+func (c claim) continues(l *processLife) bool {
+	return slices.ContainsFunc(l.pauses, func(p interval) bool { return c.isNow(p.to) && p.to < l.to })
+}
+
+func (c claim) haveSaid(message string) bool {
+	// Quotation marks in a message are escaped in the recording.
+	message, _, _ = strings.Cut(message, `"`)
+	// An error may have had several lines.
+	message, _, _ = strings.Cut(message, ": ")
+	return all(c.subject, func(id paxos.NodeID) bool {
+		return c.anyLife(id, func(l *processLife) bool {
+			return l.overlaps(c.around(c.at)) && bytes.Contains(l.flightEvents, []byte(message))
+		})
+	})
+}
+
+func (c claim) fallsSilent() bool {
+	return all(c.nodes[0], func(id paxos.NodeID) bool {
+		return c.everHeard(0, id, c.around(c.at)) && c.isSilent(0, id)
+	})
+}
+
+func (c claim) wasSilent() bool {
+	return all(c.nodes[0], func(id paxos.NodeID) bool { return c.isSilent(0, id) })
+}
+
+// isHeardAgain allows for a busy receiver, which may leave the first messages out of its sample.
+func (c claim) isHeardAgain() bool {
+	earlier := c
+	earlier.at -= time.Second
+	return all(c.nodes[0], func(id paxos.NodeID) bool {
+		return c.everHeard(0, id, c.around(c.at)) && (c.isSilent(0, id) || earlier.isSilent(0, id))
+	})
+}
+
+func (c claim) isCutOff() bool {
+	isRunning := all(c.nodes[0], c.isRunning) || !strings.Contains(c.text, "running")
+	return isRunning && c.allPairs(func(a, b paxos.NodeID) bool { return c.isSilent(a, b) && c.isSilent(b, a) })
+}
+
+func (c claim) hearsNothing() bool {
+	isRunning := all(c.nodes[1], c.isRunning) || !strings.Contains(c.text, "running")
+	return isRunning && all(c.nodes[0], c.isRunning) && c.allPairs(c.isSilent)
+}
+
+// recently returns the time in which the links of one line can have healed.
+func (c claim) recently() interval {
+	return interval{c.at - 3*time.Second - c.slack, c.around(c.at).to}
+}
+
+func (c claim) isInContact() bool {
+	return c.allPairs(func(a, b paxos.NodeID) bool {
+		return c.everHeard(a, b, c.recently()) || c.everHeard(b, a, c.recently())
+	})
+}
+
+func (c claim) hearsAgain() bool {
+	return c.allPairs(func(a, b paxos.NodeID) bool { return c.everHeard(a, b, c.recently()) })
+}
+
+func (c claim) follows() bool {
+	leader := c.nodes[0][0]
+	soon := interval{c.at, c.at + 4*time.Second}
+	return c.leadsDuring(leader, c.around(c.at)) && all(c.subject, func(id paxos.NodeID) bool {
+		return c.anyLife(id, func(l *processLife) bool {
+			return l.overlaps(c.around(c.at)) && l.followsDuring(leader, interval{soon.from, max(soon.to, l.to)})
+		})
+	})
+}
+
+// isCalm checks that no recorded process has died or was paused for long, and that one node has led
+// all the time that the view can see.
+func (c claim) isCalm() bool {
+	for _, l := range c.lives {
+		isLong := func(p interval) bool {
+			return p.to-p.from > 1100*time.Millisecond && p.to < min(l.to, c.at)-time.Second
+		}
+		if c.isRecorded(l) && (l.to < c.at-c.slack || slices.ContainsFunc(l.pauses, isLong)) {
+			return false
+		}
+	}
+
+	seen := slices.DeleteFunc(slices.Clone(c.reigns), func(r *reign) bool { return !c.leavesEvidence(r) })
+	return all(seen, func(r *reign) bool { return r.life.id == seen[0].life.id })
+}
+
+func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {
+	// On a slow link, a leader is still heard after it has stepped down.
+	during.from -= v.longestDelay
+	return slices.ContainsFunc(v.reigns, func(r *reign) bool { return r.life.id == id && r.overlaps(during) })
+}
+
+func (c claim) isLeading() bool { return c.leadsDuring(c.nodes[0][0], c.around(c.at)) }
+
+func (c claim) isElected() bool {
+	// The first message of a leader without a recording dates its election only roughly.
+	if !c.anyLife(c.nodes[0][0], func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }) {
+		c.slack += time.Second
+	}
+	return slices.ContainsFunc(c.reigns, func(r *reign) bool { return r.life.id == c.nodes[0][0] && c.isNow(r.from) })
+}
+
+func (c claim) handsOver() bool {
+	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
+		next := slices.IndexFunc(c.reigns, func(other *reign) bool {
+			return other.life.id == c.nodes[1][0] && other.ballot > r.ballot
+		})
+		return r.life.id == c.nodes[0][0] && r.successor == c.nodes[1][0] && r.to <= c.at+c.slack &&
+			next >= 0 && c.reigns[next].overlaps(c.around(c.at))
+	})
+}
+
+// isOutage checks that an outage is neither too long nor too short: no write has succeeded in it,
+// and before it some leader was running.
+func (c claim) isOutage(i interval) bool {
+	isTooLong := c.madeProgressWithin(interval{i.from + c.slack, i.to - c.slack})
+	return !isTooLong || strings.Contains(c.text, "up to")
+}
+
+func (c claim) hadNoLeader() bool {
+	outage := interval{c.at - c.durations[0], c.at}
+	before := interval{outage.from - 2*c.slack - c.longestDelay, outage.from + c.slack}
+	wasLed := slices.ContainsFunc(c.reigns, func(r *reign) bool {
+		isFrozen := slices.ContainsFunc(r.life.pauses, func(p interval) bool {
+			return p.from < before.from && p.to > before.to
+		})
+		return r.from < outage.from+c.slack && r.overlaps(before) && !isFrozen
+	})
+	return c.isOutage(outage) && (wasLed || strings.Contains(c.text, "at least"))
+}
+
+func (c claim) hasNoQuorum() bool {
+	outage := interval{c.at, c.timeOf(c.lines[len(c.lines)-1].At)}
+	if len(c.durations) > 0 {
+		outage.to = c.at + c.durations[0]
+	}
+	return c.isOutage(outage)
+}
+
+// anyChange reports whether a process has learned of a change of the configuration at the time of
+// the claim, for which a condition holds.
+func (c claim) anyChange(holds func(old, now *paxos.Members) bool) bool {
+	byEra := map[paxos.Era]*paxos.Members{}
+	for _, l := range c.lives {
+		for i := range l.configs {
+			byEra[l.configs[i].Era] = &l.configs[i].Members
+		}
+	}
+
+	return slices.ContainsFunc(c.lives, func(l *processLife) bool {
+		return slices.ContainsFunc(l.configs, func(learned learnedConfig) bool {
+			old := byEra[learned.Era-1]
+			return c.isNow(learned.at) && old != nil && holds(old, &learned.Members)
+		})
+	})
+}
+
+func (c claim) changesVote() bool {
+	id := c.nodes[0][0]
+	return c.anyChange(func(old, now *paxos.Members) bool {
+		had := old.Voters().Has(id)
+		has := now.Voters().Has(id)
+		switch {
+		case strings.Contains(c.text, "becomes"):
+			return !had && has
+		case strings.Contains(c.text, "removed"):
+			return had && !has
+		}
+		return had && has && old.Life(id) != now.Life(id)
+	})
+}
+
+func (c claim) areVoters() bool {
+	return c.anyChange(func(_, now *paxos.Members) bool {
+		return now.Voters().Len() == len(c.nodes[0]) && all(c.nodes[0], now.Voters().Has)
+	})
+}
+
+func (c claim) keepsVoters() bool {
+	return c.anyChange(func(old, now *paxos.Members) bool { return old.Voters() == now.Voters() })
+}

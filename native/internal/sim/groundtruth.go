@@ -1,0 +1,238 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
+)
+
+// groundTruth notes what really happens in a run, without looking at any node's trace events. The
+// methods of a nil *groundTruth do nothing.
+type groundTruth struct {
+	lives  []*processLife
+	reigns []*reign
+
+	proposedAt []time.Duration // when each slot first got a vote, from slot 1 on
+	chosenAt   []time.Duration // when any node first knew it to be chosen
+
+	longestDelay time.Duration // that a fault has added to any message
+}
+
+// An interval is a span of virtual time.
+type interval struct{ from, to time.Duration }
+
+func (i interval) overlaps(other interval) bool { return i.from <= other.to && other.from <= i.to }
+
+// A processLife is the history of one process.
+type processLife struct {
+	interval // its to is foreverDuration while the process runs
+	id       paxos.NodeID
+	disk     *memfs.Disk
+
+	startedEmpty bool // its replica started without any records, or has not started
+	stopped      bool // it has ended by itself or on request, and was not killed before that
+	lostEvents   bool // it died while its disk was stalled
+	pauses       []interval
+	heardAt      [paxos.MaxNodes][]time.Duration
+	configs      []learnedConfig
+	leaders      []followedLeader
+	reign        *reign // nil unless it leads
+
+	flightEvents []byte        // as written by its end
+	flightInputs []byte        // only in an idle run
+	recordedFrom time.Duration // the time of the first of them
+}
+
+// A reign is the time in which a replica has the role of the leader, with one ballot.
+type reign struct {
+	interval
+	life      *processLife
+	ballot    paxos.Ballot
+	successor paxos.NodeID // the node that it told to take over, or 0
+}
+
+type learnedConfig struct {
+	at time.Duration
+	paxos.Governed
+}
+
+type followedLeader struct {
+	at     time.Duration
+	leader paxos.NodeID
+}
+
+func newGroundTruth(isWanted bool) *groundTruth {
+	if !isWanted {
+		return nil
+	}
+	return new(groundTruth)
+}
+
+func (g *groundTruth) noteStart(p *Process) {
+	if g == nil {
+		return
+	}
+	p.life = &processLife{
+		interval:     interval{p.world.now, foreverDuration},
+		id:           p.ID(),
+		disk:         p.machine.disk,
+		startedEmpty: true,
+	}
+	g.lives = append(g.lives, p.life)
+}
+
+// noteReplay notes that a process has found a record on its disk.
+func (g *groundTruth) noteReplay(p *Process) {
+	if g != nil {
+		p.life.startedEmpty = false
+	}
+}
+
+func (g *groundTruth) noteEnd(p *Process) {
+	if g == nil {
+		return
+	}
+	life := p.life
+	life.to = p.world.now
+	if life.reign != nil {
+		life.reign.to = life.to
+	}
+	life.takeRecording(p)
+}
+
+// takeRecording copies what the flight recorder of a process has written.
+func (l *processLife) takeRecording(p *Process) {
+	l.lostEvents = p.machine.diskStalledUntil > p.world.now-time.Second
+	if p.Engine == nil {
+		return
+	}
+	l.stopped = p.stopping || base.Closed(p.Engine.Done())
+	recording := p.Engine.WrittenFlightRecording()
+	l.flightEvents = recording.Events
+	if p.world.options.Idle {
+		l.flightInputs = recording.Inputs
+	}
+	l.recordedFrom = l.from
+
+	firstLine, _, _ := bytes.Cut(l.flightEvents, []byte("\n"))
+	var first struct {
+		At         int64
+		Kind, Note string
+	}
+	if json.Unmarshal(firstLine, &first) != nil || first.Kind == "restart" || first.Note == "starts" {
+		return
+	}
+
+	// The recorder has deleted its oldest files. On a real disk, those of earlier processes go first.
+	l.recordedFrom = time.UnixMicro(first.At).Sub(simulationStartTime)
+	for _, earlier := range p.world.truth.lives {
+		if earlier != l && earlier.disk == l.disk {
+			earlier.flightEvents = nil
+		}
+	}
+}
+
+func (g *groundTruth) notePause(p *Process, lasts time.Duration) {
+	if g != nil {
+		p.life.pauses = append(p.life.pauses, interval{p.world.now, p.world.now + lasts})
+	}
+}
+
+func (g *groundTruth) noteMessage(p *Process, m *paxos.Message) {
+	if g == nil {
+		return
+	}
+	p.life.heardAt[m.From] = append(p.life.heardAt[m.From], p.world.now)
+	g.longestDelay = max(g.longestDelay, p.world.addedDelay(m.From, p.ID()))
+}
+
+// campaignNowFlag is the flag in a heartbeat's Round with which a leader hands over.
+const campaignNowFlag = 1 << 2
+
+func (g *groundTruth) noteOutput(p *Process, r *paxos.Replica, out *paxos.Output) {
+	if g == nil {
+		return
+	}
+	life := p.life
+	now := p.world.now
+
+	if old := life.reign; old != nil && (r.Role() != paxos.Leader || r.Ballot() != old.ballot) {
+		old.to = now
+		life.reign = nil
+	}
+	for i := range out.Send {
+		if m := &out.Send[i]; m.Kind == paxos.Beat && m.Round&campaignNowFlag != 0 {
+			g.noteHandOver(life, m, now)
+		}
+	}
+	if r.Role() == paxos.Leader && life.reign == nil {
+		life.reign = &reign{interval: interval{now, foreverDuration}, life: life, ballot: r.Ballot()}
+		g.reigns = append(g.reigns, life.reign)
+	}
+
+	if n := len(life.leaders); n == 0 || life.leaders[n-1].leader != r.Leader() {
+		life.leaders = append(life.leaders, followedLeader{now, r.Leader()})
+	}
+	if n := len(life.configs); n == 0 || life.configs[n-1].Era != r.Era().Era {
+		life.configs = append(life.configs, learnedConfig{now, r.Era()})
+	}
+
+	for i := range out.Write {
+		if w := &out.Write[i]; w.Kind == paxos.Accepted {
+			g.proposedAt = padWith(g.proposedAt, int(w.Span.Hi)-1, now)
+		}
+	}
+	g.chosenAt = padWith(g.chosenAt, int(r.Prefix()), now)
+}
+
+func (g *groundTruth) noteHandOver(life *processLife, m *paxos.Message, now time.Duration) {
+	i := slices.IndexFunc(g.reigns, func(r *reign) bool { return r.ballot == m.Ballot })
+	if i < 0 { // the node has won and handed over in one step
+		i = len(g.reigns)
+		g.reigns = append(g.reigns, &reign{interval: interval{now, now}, life: life, ballot: m.Ballot})
+	}
+	g.reigns[i].successor = m.To
+}
+
+func padWith(times []time.Duration, length int, at time.Duration) []time.Duration {
+	for len(times) < length {
+		times = append(times, at)
+	}
+	return times
+}
+
+// isPausedDuring reports whether the process was paused at any time in an interval.
+func (l *processLife) isPausedDuring(i interval) bool {
+	return slices.ContainsFunc(l.pauses, i.overlaps)
+}
+
+// heardDuring reports whether the process received a message from a peer in an interval.
+func (l *processLife) heardDuring(peer paxos.NodeID, i interval) bool {
+	next, _ := slices.BinarySearch(l.heardAt[peer], i.from)
+	return next < len(l.heardAt[peer]) && l.heardAt[peer][next] <= i.to
+}
+
+// followsDuring reports whether the process took a node for its leader at any time in an interval.
+func (l *processLife) followsDuring(leader paxos.NodeID, i interval) bool {
+	for k, f := range l.leaders {
+		until := l.to
+		if k+1 < len(l.leaders) {
+			until = l.leaders[k+1].at
+		}
+		if f.leader == leader && i.overlaps(interval{f.at, until}) {
+			return true
+		}
+	}
+	return false
+}
+
+// madeProgressWithin reports whether a slot was both proposed and chosen within an interval.
+func (g *groundTruth) madeProgressWithin(i interval) bool {
+	slot, _ := slices.BinarySearch(g.proposedAt, i.from)
+	return slot < len(g.proposedAt) && slot < len(g.chosenAt) && g.chosenAt[slot] <= i.to
+}
