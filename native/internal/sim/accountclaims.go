@@ -114,7 +114,7 @@ var claimRules = []claimRule{
 	rule(`N starts? (again|with (its|their) existing data)`, forEach(claim.startsWithData)),
 	rule(`N (shuts? down|stops? with the error q)`, forEach(claim.stops)),
 	rule(`N falls? silent without recording a shutdown, as if killed`, forEach(claim.isKilled)),
-	rule(`the recordings? of N ends? without a shutdown(, between this time and T|, at this time or later)?`+
+	rule(`the recordings? of N ends? without a shutdown(, at some time between now and (T|the next start)|, at this time or later)?`+
 		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`,
 		forEach(claim.endsUnseen)),
 	rule(`N records? nothing for D, as if paused`, forEach(claim.isPaused)),
@@ -137,7 +137,7 @@ var claimRules = []claimRule{
 	rule(`N leads( again)? by this time`, claim.isLeading),
 	rule(`^N leads( again)?`, claim.isElected),
 	rule(`N leads`, claim.isLeading),
-	rule(`after (at least |up to )?D without a working leader`, claim.hadNoLeader),
+	rule(`after (at least |up to |between D and )?D without a working leader`, claim.hadNoLeader),
 	rule(`there has been no working leader for (at least |up to )?D`, claim.hadNoLeader),
 	rule(`there is no working leader|the recordings show no working leader`, claimsNothing),
 	rule(`the cluster has no quorum (for (at least |up to )?D|from here to the end of the trace)`,

@@ -11,8 +11,12 @@ import (
 
 // This file says when each kind of clause in an account is true.
 
-// sharedLineTime is how far apart the events can be that one line reports of several nodes.
-const sharedLineTime = 500 * time.Millisecond
+const (
+	// sharedLineTime is how far apart the events can be that one line reports of several nodes.
+	sharedLineTime = 500 * time.Millisecond
+	// unwrittenTime is how much of its recording a killed process can lose.
+	unwrittenTime = 500 * time.Millisecond
+)
 
 func (v *accountView) around(at time.Duration) interval {
 	return interval{at - v.slack, at + v.slack + sharedLineTime}
@@ -107,11 +111,13 @@ func (c claim) isKilled(l *processLife) bool {
 		return false
 	}
 	isExcused := l.lostEvents || l.isPausedDuring(interval{c.at, l.to})
-	return c.isNow(l.to) || (isExcused && l.to > c.at)
+	// On a slow link, a node is still heard after its death.
+	return c.around(c.at).overlaps(interval{l.to, l.to + c.longestDelay}) || (isExcused && l.to > c.at)
 }
 
 func (c claim) endsUnseen(l *processLife) bool {
-	if strings.Contains(c.text, "or later") {
+	c.slack += unwrittenTime
+	if strings.Contains(c.text, "or later") || strings.Contains(c.text, "next start") {
 		c.times = []time.Duration{foreverDuration}
 	} else if !strings.Contains(c.text, "between") {
 		return c.isKilled(l)
@@ -142,10 +148,9 @@ func (c claim) continues(l *processLife) bool {
 }
 
 func (c claim) haveSaid(message string) bool {
-	// Quotation marks in a message are escaped in the recording.
+	// The recording has escapes for quotation marks and line breaks, so compare only the beginning.
 	message, _, _ = strings.Cut(message, `"`)
-	// An error may have had several lines.
-	message, _, _ = strings.Cut(message, ": ")
+	message = message[:min(len(message), len("input/output error"))]
 	return all(c.subject, func(id paxos.NodeID) bool {
 		return c.anyLife(id, func(l *processLife) bool {
 			return l.overlaps(c.around(c.at)) && bytes.Contains(l.flightEvents, []byte(message))
@@ -249,23 +254,24 @@ func (c claim) handsOver() bool {
 	})
 }
 
-// isOutage checks that an outage is neither too long nor too short: no write has succeeded in it,
-// and before it some leader was running.
+// isOutage checks that no write has succeeded during an outage.
 func (c claim) isOutage(i interval) bool {
 	isTooLong := c.madeProgressWithin(interval{i.from + c.slack, i.to - c.slack})
 	return !isTooLong || strings.Contains(c.text, "up to")
 }
 
+// hadNoLeader also checks that an outage is not too short: some leader must have run before it.
 func (c claim) hadNoLeader() bool {
-	outage := interval{c.at - c.durations[0], c.at}
-	before := interval{outage.from - 2*c.slack - c.longestDelay, outage.from + c.slack}
+	shortest := interval{c.at - c.durations[0], c.at}
+	began := c.at - c.durations[strings.Count(c.text, "D")-1] // at the earliest
+	before := interval{began - 2*c.slack - c.longestDelay, began + c.slack}
 	wasLed := slices.ContainsFunc(c.reigns, func(r *reign) bool {
 		isFrozen := slices.ContainsFunc(r.life.pauses, func(p interval) bool {
 			return p.from < before.from && p.to > before.to
 		})
-		return r.from < outage.from+c.slack && r.overlaps(before) && !isFrozen
+		return r.overlaps(before) && !isFrozen
 	})
-	return c.isOutage(outage) && (wasLed || strings.Contains(c.text, "at least"))
+	return c.isOutage(shortest) && (wasLed || strings.Contains(c.text, "at least"))
 }
 
 func (c claim) hasNoQuorum() bool {

@@ -151,6 +151,12 @@ func (h *History) covers(id uint8, at Time) bool {
 	return n != nil && n.covered.contains(at)
 }
 
+// coversOnset is like covers, for the time that it takes to miss a node after the given moment.
+func (h *History) coversOnset(id uint8, at Time) bool {
+	n := h.node(id)
+	return n != nil && n.covered.includes(span{at, at + h.patience})
+}
+
 // isAbsent reports whether a node's recording shows it to be down or paused.
 func (h *History) isAbsent(id uint8, at Time) bool {
 	n := h.node(id)

@@ -35,8 +35,11 @@ func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
 
 	for _, s := range h.unexplainedSilences() {
 		missedAt := s.from + h.patience
-		all := span{h.lastHeard(s.sender, missedAt), h.firstHeard(s.sender, span{missedAt, forever}, anyMessage)}
-		if h.covers(s.sender, missedAt) || all.length() <= h.patience {
+		all := span{
+			from: h.lastHeard(s.sender, missedAt),
+			to:   h.firstHeard(s.sender, span{missedAt, forever}, anyMessage),
+		}
+		if h.coversOnset(s.sender, s.from) || all.length() <= h.patience {
 			rest = append(rest, s)
 			continue
 		}
@@ -194,7 +197,7 @@ func (h *History) cutFact(c cut) *fact {
 
 	f.singular = c.state(f.leader)
 	senders, _ := c.ends()
-	isUnknown := func(id uint8) bool { return !h.covers(id, at+h.patience) }
+	isUnknown := func(id uint8) bool { return !h.coversOnset(id, at) }
 	if !slices.ContainsFunc(senders, isUnknown) {
 		f.singular += pick(senders, ", which keeps running", ", which keep running")
 	}

@@ -175,10 +175,14 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 
 	// An idle node records only one line a minute.
 	how := " without a shutdown"
-	if p.endsBy == forever {
+	switch {
+	case p.endsBy == p.endsAt:
+	case p.endsBy == forever:
 		how += ", at this time or later"
-	} else if p.endsBy > p.endsAt {
-		how += ", between this time and {by}"
+	case n.processAt(p.endsBy) != p:
+		how += ", at some time between now and the next start"
+	default:
+		how += ", at some time between now and {by}"
 	}
 
 	var f *fact
@@ -290,7 +294,7 @@ func (h *History) leaderFacts() (all []*fact) {
 
 		if !t.isDated {
 			clause += " by this time"
-		} else if length := outage.text(); hadOutage && length != "" {
+		} else if length := outage.textAtElection(); hadOutage && length != "" {
 			clause += ", after " + length + " without a working leader"
 		}
 		all = append(all, &fact{

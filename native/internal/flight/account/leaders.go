@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
-// maxElectionTime is the longest time from a promise to a new leader's first message for which that
+// maxElectionTime is the longest time from a Prepare to a new leader's first message for which that
 // message still dates the election.
 const maxElectionTime = events.Second
 
@@ -20,7 +20,9 @@ type term struct {
 	isDated    bool  // it began at its from, rather than at some time before that
 	stepsDown  bool  // the leader has recorded the end of the term
 	successor  uint8 // the node that the leader has told to take over, or 0
-	promisedAt Time  // when a node last promised the ballot before the term began
+	preparedAt Time  // when a node last received the ballot's Prepare before the term
+	// process is the leader's, if its recording ends during the term.
+	process *process
 }
 
 func (t *term) leader() uint8 { return t.ballot.Owner() }
@@ -66,10 +68,13 @@ func (h *History) findTerms() {
 		if t.from == forever || (last >= 0 && t.ballot < h.terms[last].ballot) {
 			continue
 		}
+		if p := t.process; p != nil && p.endsAt-t.to < h.patience {
+			t.to = max(t.to, p.endsBy)
+		}
 		if last >= 0 {
 			h.terms[last].to = min(h.terms[last].to, t.from)
 		}
-		t.isDated = t.isDated || (t.promisedAt != 0 && t.from-t.promisedAt < maxElectionTime)
+		t.isDated = t.isDated || (t.preparedAt != 0 && t.from-t.preparedAt < maxElectionTime)
 		h.terms = append(h.terms, t)
 	}
 
@@ -104,7 +109,9 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 	}
 
 	if current != nil && !current.stepsDown {
-		current.to = max(current.to, p.endsBy)
+		// The peers' recordings show whether it led until a witnessed end.
+		current.to = max(current.to, p.last)
+		current.process = p
 	}
 }
 
@@ -139,9 +146,9 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 			// The leader's own recording has the exact time.
 		case isFromLeader, n.IsMark(e):
 			all.see(e.Ballot, e.At)
-		case e.Kind == trace.Promise:
+		case e.Kind == trace.Deliver && e.IsPrepare:
 			if t := all.of(e.Ballot); e.At <= t.from {
-				t.promisedAt = max(t.promisedAt, e.At)
+				t.preparedAt = max(t.preparedAt, e.At)
 			}
 		}
 	}
@@ -164,10 +171,10 @@ func (h *History) leaderAt(at Time) uint8 {
 	switch {
 	case t == nil:
 		return 0
-	case at < t.to:
+	case at <= t.to:
 		return t.leader()
-	case !t.stepsDown && at < t.to+minPatience: // its last message need not be a heartbeat
-		return t.leader()
+	case !t.stepsDown && t.process == nil && at < t.to+minPatience:
+		return t.leader() // its last message need not be a heartbeat
 	}
 	return 0
 }

@@ -21,18 +21,28 @@ type outage struct {
 	span
 	mayBeLonger  bool // the time before or after it is unknown
 	mayBeShorter bool // it relies on the end of a recording, of which a power cut can lose a part
+	// longest is its length if it began when a leader was last known to work, or 0 if none was.
+	longest Time
 }
 
 // findOutages finds the spans without a working leader, and those without a quorum.
 func (h *History) findOutages() {
 	moments := h.turningPoints()
 	previous := unknownService
+	var ledUntil Time
 	for i := range len(moments) - 1 {
 		s := span{moments[i], moments[i+1]}
 		now := h.serviceAt(s.from)
 		h.leaderless = h.extend(h.leaderless, s, leaderless, previous, now)
 		h.noQuorum = h.extend(h.noQuorum, s, quorumless, previous, now)
 		previous = now
+
+		switch last := len(h.leaderless) - 1; {
+		case now == led:
+			ledUntil = s.to
+		case now >= leaderless && ledUntil != 0:
+			h.leaderless[last].longest = s.to - ledUntil
+		}
 	}
 }
 
@@ -44,7 +54,11 @@ func (h *History) extend(all []outage, s span, bad, previous, now service) []out
 		all[last].to = s.to
 		all[last].mayBeShorter = all[last].mayBeShorter || h.hasUnwitnessedEnd(s.from)
 	case now >= bad:
-		all = append(all, outage{s, previous == unknownService, h.hasUnwitnessedEnd(s.from)})
+		all = append(all, outage{
+			span:         s,
+			mayBeLonger:  previous == unknownService,
+			mayBeShorter: h.hasUnwitnessedEnd(s.from),
+		})
 	case now == unknownService && previous >= bad:
 		all[last].mayBeLonger = true
 	}

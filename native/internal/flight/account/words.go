@@ -60,6 +60,18 @@ func (o outage) text() string {
 	return durationText(o.length())
 }
 
+// textAtElection is like text, for an outage that a new leader ends. Such an outage also has an
+// upper limit, because the previous leader was working at some time.
+func (o outage) textAtElection() string {
+	switch {
+	case !o.mayBeLonger || o.longest < minPatience:
+		return o.text()
+	case o.text() == "":
+		return "up to " + durationText(o.longest)
+	}
+	return "between " + durationText(o.length()) + " and " + durationText(o.longest)
+}
+
 // listText joins items as in "a, b and c".
 func listText(items []string) string {
 	if len(items) <= 1 {

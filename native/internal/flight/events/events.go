@@ -72,9 +72,10 @@ type Event struct {
 	offset uint32 // of the line in the recording
 	texts  uint32 // 1 + an index into Stream.texts, or 0
 
-	Kind   trace.Kind
-	IsBeat bool  // the message is a heartbeat
-	Peer   uint8 // the other end of a message, or the node that a note is about
+	Kind      trace.Kind
+	IsPrepare bool
+	IsBeat    bool  // the message is a heartbeat
+	Peer      uint8 // the other end of a message, or the node that a note is about
 }
 
 // A Stream holds the events of one node, in the order of its files.
@@ -109,15 +110,16 @@ func Parse(lines []byte) *Stream {
 
 func (s *Stream) add(f *fields, offset int) {
 	e := Event{
-		At:     Time(f.at),
-		Ballot: parseBallot(f.ballot),
-		Number: uint32(f.event),
-		ID:     uint32(f.id),
-		Every:  uint32(f.every),
-		Kind:   kindsByName[string(f.kind)],
-		Peer:   parseNode(f.to),
-		IsBeat: string(f.message) == "beat",
-		offset: uint32(offset),
+		At:        Time(f.at),
+		Ballot:    parseBallot(f.ballot),
+		Number:    uint32(f.event),
+		ID:        uint32(f.id),
+		Every:     uint32(f.every),
+		Kind:      kindsByName[string(f.kind)],
+		Peer:      parseNode(f.to),
+		IsPrepare: string(f.message) == "prepare",
+		IsBeat:    string(f.message) == "beat",
+		offset:    uint32(offset),
 	}
 
 	switch e.Kind {
