@@ -39,6 +39,7 @@ var (
 			workload: quietWorkload("idle", 0, 0.7),
 			metrics:  quietMetrics,
 			measure:  (*quietRun).measureAllNodes,
+			limits:   metricSample{metricWritten: 0.01},
 		},
 		{
 			workload: quietWorkload("files", 0, 0),

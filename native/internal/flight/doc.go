@@ -10,10 +10,16 @@
 // Up to half of the space keeps older inputs from around elections, faults and the end of the
 // previous process. Sampling never omits an election, a membership change, a start or stop, a lost
 // or restored peer connection, a snapshot from a peer, or a problem that /healthz reports. A node
-// writes its recording every 0.25 s, or within 0.5 s if it is idle, and at once after an election.
-// In a sample, each command appears with its events on all nodes.
+// writes its recording every 0.25 s, or within 0.5 s if it has no peers, and at once after an
+// election. In a sample, each command appears with its events on all nodes.
 //
-// Nothing depends on these files, so they are never synced. They survive a killed process, but a
-// power failure loses whatever the kernel had not written yet. An incomplete last entry is dropped
-// when a file is read.
+// Ten seconds after the last command or fault, a node writes only one mark a minute. When something
+// happens, it first writes the last few seconds from memory. Package events lists the notes with
+// which a node marks its idle time, its pauses and its configuration.
+//
+// Nothing depends on these files, so only the marks are synced. The files survive a killed process,
+// but a power failure loses whatever the kernel had not written yet. An incomplete last entry is
+// dropped when a file is read.
+//
+// [Merge] also stores an account of the recordings in the trace; see [Line] and package account.
 package flight

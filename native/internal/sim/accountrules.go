@@ -111,8 +111,13 @@ func (c claim) isKilled(l *processLife) bool {
 		return false
 	}
 	isExcused := l.lostEvents || l.isPausedDuring(interval{c.at, l.to})
+	if c.isNow(l.to) || (isExcused && l.to > c.at) {
+		return true
+	}
+
 	// On a slow link, a node is still heard after its death.
-	return c.around(c.at).overlaps(interval{l.to, l.to + c.longestDelay}) || (isExcused && l.to > c.at)
+	hasRestarted := c.anyLife(l.id, func(next *processLife) bool { return l.to <= next.from && next.from < c.at })
+	return l.to < c.at && !hasRestarted && c.everHeard(0, l.id, c.around(c.at))
 }
 
 func (c claim) endsUnseen(l *processLife) bool {

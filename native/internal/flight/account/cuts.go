@@ -39,7 +39,8 @@ func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
 			from: h.lastHeard(s.sender, missedAt),
 			to:   h.firstHeard(s.sender, span{missedAt, forever}, anyMessage),
 		}
-		if h.coversOnset(s.sender, s.from) || all.length() <= h.patience {
+		isStillHeard := all.length() <= h.patience || h.hasIdleListener(s.sender, s.from)
+		if isStillHeard || h.coversOnset(s.sender, s.from) {
 			rest = append(rest, s)
 			continue
 		}
@@ -55,6 +56,18 @@ func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
 		}
 	}
 	return gone, rest
+}
+
+// hasIdleListener reports whether a node that has heard a peer stays idle after the given time. It
+// records no heartbeats then, but it would have woken if it had missed them.
+func (h *History) hasIdleListener(peer uint8, at Time) bool {
+	after := span{at, at + h.patience}
+	return slices.ContainsFunc(h.nodes, func(n *node) bool {
+		isIdle := n.covered.includes(after) && len(n.watched.overlapping(after)) == 0 &&
+			len(n.absent.overlapping(after)) == 0
+		return isIdle && !h.byLink[link{peer, n.Node}].contains(at) &&
+			len(n.deliveriesDuring(peer, span{0, at})) > 0
+	})
 }
 
 func (h *History) silenceFacts() (all []*fact) {

@@ -106,7 +106,7 @@ func (p *process) latestEnd() Time {
 func (p *process) mayHaveSent(e *events.Event) bool {
 	const (
 		numbers       = 1 << 28
-		maxUnrecorded = 1 << 20 // a busy node records only a sample
+		maxUnrecorded = 1 << 17 // a busy node records only a sample
 	)
 	if p.lastSend == nil {
 		return false
@@ -155,9 +155,7 @@ func (h *History) lastSignOfLife(n *node, s span) Time {
 				delay = Time(e.Delay-1) * events.Millisecond
 				continue
 			}
-			// A node that wakes from a pause reads messages that have waited for it.
-			hasWaited := len(observer.pauses.overlapping(span{e.At - minPatience, e.At + 1})) > 0
-			if !hasWaited {
+			if !observer.mayHaveWaited(e) {
 				alive = max(alive, e.At-delay)
 			}
 		}

@@ -71,8 +71,9 @@ func (h *History) findTerms() {
 		if p := t.process; p != nil && p.endsAt-t.to < h.patience {
 			t.to = max(t.to, p.endsBy)
 		}
-		if last >= 0 {
-			h.terms[last].to = min(h.terms[last].to, t.from)
+		if last >= 0 && h.terms[last].to > t.from {
+			h.terms[last].to = t.from
+			h.terms[last].successor = 0 // any hand-over came too late
 		}
 		t.isDated = t.isDated || (t.preparedAt != 0 && t.from-t.preparedAt < maxElectionTime)
 		h.terms = append(h.terms, t)
@@ -100,6 +101,8 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 			// This is a hand-over. A node can win and hand over in one step, without ever leading.
 		case isOwn && ((e.Kind == trace.Send && e.IsBeat) || n.IsMark(e)):
 			current = all.see(e.Ballot, e.At)
+		case isOwn && e.Kind == trace.Accept && p.lastSend == nil:
+			current = all.see(e.Ballot, e.At) // a single node sends no heartbeats
 		case e.Kind == trace.StepDown && current != nil:
 			current.to = e.At
 			current.stepsDown = true
@@ -139,17 +142,21 @@ func successorOf(before []events.Event, at Time, old events.Ballot) (successor u
 func (n *node) addTermsOfPeers(all termsByBallot) {
 	for i := range n.Events {
 		e := &n.Events[i]
-		isFromLeader := e.Kind == trace.Deliver && e.IsBeat && e.Ballot.Owner() == e.Peer
+		isFromOwner := e.Kind == trace.Deliver && e.Ballot.Owner() == e.Peer
 		switch {
 		case e.Ballot.Owner() == 0:
-		case isFromLeader && !isSendUnrecorded(e):
-			// The leader's own recording has the exact time.
-		case isFromLeader, n.IsMark(e):
+		case n.IsMark(e):
 			all.see(e.Ballot, e.At)
-		case e.Kind == trace.Deliver && e.IsPrepare:
+		case !isFromOwner || n.mayHaveWaited(e):
+		case e.IsPrepare:
 			if t := all.of(e.Ballot); e.At <= t.from {
 				t.preparedAt = max(t.preparedAt, e.At)
 			}
+		case !isSendUnrecorded(e):
+			// The leader's own recording has the exact time.
+		case e.IsBeat || all.of(e.Ballot).from < e.At:
+			// Other messages prolong a term, because they can get through while heartbeats do not.
+			all.see(e.Ballot, e.At)
 		}
 	}
 }
@@ -202,7 +209,7 @@ func (h *History) leaderFollowedBy(id uint8, back Time) uint8 {
 		}
 		// A node that has been away still names its old leader, so wait for that leader's message.
 		isFromLeader := e.Kind == trace.Deliver && e.Ballot == t.ballot && e.Peer == t.leader()
-		if isFromLeader && e.IsBeat {
+		if isFromLeader && e.IsBeat && !n.mayHaveWaited(&e) {
 			hasHeardLeader = true
 		}
 		if hasHeardLeader && e.Kind == trace.Send && e.IsBeat && e.Ballot == t.ballot {

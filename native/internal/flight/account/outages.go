@@ -97,7 +97,7 @@ func (h *History) turningPoints() []Time {
 		add(s.span)
 	}
 	for _, t := range h.terms {
-		add(t.span)
+		add(t.span, span{t.from, t.from + 1})
 	}
 	for _, c := range h.configs {
 		moments = append(moments, c.from)
@@ -122,6 +122,8 @@ func (h *History) serviceAt(at Time) service {
 	hasQuorum := func(id uint8) bool { return h.contactsOf(id, c, at) >= c.accept }
 	t := h.termAt(at)
 	switch {
+	case t != nil && at == t.from:
+		return led // a quorum has just elected it, even if it then loses contact at once
 	case t != nil && at < t.to && hasQuorum(t.leader()) && !h.mayHaveEnded(t.leader(), at):
 		return led
 	case unknown >= c.smallest || (t != nil && h.mayHaveEnded(t.leader(), at)):

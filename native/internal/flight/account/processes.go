@@ -203,6 +203,12 @@ func (p *process) beatsWithin(i int, limit Time) bool {
 	return false
 }
 
+// mayHaveWaited reports whether a message was read just after a pause. It may then be as old as the
+// pause, and shows nothing about the present.
+func (n *node) mayHaveWaited(delivery *events.Event) bool {
+	return len(n.pauses.overlapping(span{delivery.At - minPatience, delivery.At + 1})) > 0
+}
+
 // deliveriesDuring returns the messages that arrived from a peer during a span.
 func (n *node) deliveriesDuring(peer uint8, s span) []*events.Event {
 	all := n.deliveries[peer]
