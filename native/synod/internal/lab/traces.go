@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/links"
 )
@@ -68,6 +69,26 @@ func (s *scenarioInput) traceLink(r *trace.Reader) (links.Target, error) {
 		}
 	}
 	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}, nil
+}
+
+func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
+	r, err := s.parseTrace()
+	if err != nil {
+		return nil, err
+	}
+	target, err := s.traceLink(r)
+	if err != nil {
+		return nil, err
+	}
+	target.View = s.view
+	summary := fmt.Sprintf("This trace has %d events at %d nodes.",
+		len(r.Log.Records), len(r.Log.Nodes))
+	return &webpage.Page{
+		Fragment:    target.String(),
+		Title:       "A recorded run",
+		Explanation: []string{summary},
+		Diagram:     drawTrace(r, "The run over time"),
+	}, nil
 }
 
 // showTrace implements `synod run` for a trace, which can be printed or drawn, but not run or

@@ -3,7 +3,6 @@ package lab
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -56,26 +55,6 @@ func webPageOf(args []string) (*webpage.Page, error) {
 		return lesson.webPage()
 	}
 	return scenarioWebPage(&s)
-}
-
-func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
-	r, err := s.parseTrace()
-	if err != nil {
-		return nil, err
-	}
-	target, err := s.traceLink(r)
-	if err != nil {
-		return nil, err
-	}
-	target.View = s.view
-	summary := fmt.Sprintf("This trace has %d events at %d nodes.",
-		len(r.Log.Records), len(r.Log.Nodes))
-	return &webpage.Page{
-		Fragment:    target.String(),
-		Title:       "A recorded run",
-		Explanation: []string{summary},
-		Diagram:     drawTrace(r, "The run over time"),
-	}, nil
 }
 
 func scenarioWebPage(s *scenarioInput) (*webpage.Page, error) {
