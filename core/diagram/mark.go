@@ -161,6 +161,9 @@ func (d *Diagram) appendMarkLabel(t []byte, log *trace.Log, r *trace.Record, kin
 	case Reply:
 		t = appendReplyLabel(t, log, r)
 	case Note: // the label is the note's text, followed by the value if there is one
+		if accountMarkOf(log, r) != "" {
+			return appendClockOfLine(t, log, r)
+		}
 		t = append(t, log.Names.Bytes(r.Note)...)
 		if r.Value != 0 {
 			t = append(append(t, ' '), log.Names.Bytes(r.Value)...)

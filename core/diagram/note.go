@@ -90,6 +90,10 @@ func (d *Diagram) addTraceNote(log *trace.Log, i int, r *trace.Record) int32 {
 			return d.timeColumn.startX
 		}
 	}
+	// A remark in an account is about the whole trace, and has no place on the time axis.
+	if accountMarkOf(log, r) == markOfRemark {
+		return d.timeColumn.startX
+	}
 	w := d.annotationIDs.kindOf(r.Note)
 	switch w {
 	case messageHeldNote, messageReleasedNote, messageCorruptedNote:

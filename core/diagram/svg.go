@@ -7,7 +7,7 @@ import (
 )
 
 // SVG holds the rendering options that do not affect the layout. The zero value draws the whole
-// run, up to the default Max.
+// run, up to the default Max. Of a longer trace of a cluster, it draws the last incident.
 type SVG struct {
 	Title string
 	About string // a paragraph below the title

@@ -260,9 +260,12 @@ func exportDiagramSVG(n, events uint32) uint32 {
 		options.Words = messageLabels("")
 	}
 	link, heading, _ := strings.Cut(inputText(n), "\n")
-	picture := &diagram.SVG{Link: link, To: int(events)}
+	picture := &diagram.SVG{Link: link}
 	if session.simulation != nil {
 		picture.Title, picture.About, _ = strings.Cut(heading, "\n")
+		picture.To = int(events)
+	} else {
+		picture.Max = int(events) // a trace with an account is drawn from its last incident
 	}
 	session.out = diagram.AppendSVG(session.out[:0], &d, displayedTrace(), &options, picture)
 	return 1
