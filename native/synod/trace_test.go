@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"html"
 	"io"
 	"net"
 	"os"
@@ -84,6 +85,25 @@ func runTrace(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, 
 	return r, string(b)
 }
 
+// requireAccountIsShown checks that every command that takes a report's trace shows its account.
+func requireAccountIsShown(t *testing.T, r *admin.TraceReport, lines string) {
+	t.Helper()
+	require.NotEmpty(t, r.Account)
+	require.Equal(t, strings.Count(lines, "\n")-len(r.Account), r.Events)
+	var printed strings.Builder
+	r.Print(&printed)
+	for _, text := range []string{
+		printed.String(),
+		outputOf(t, "", "run", r.File),
+		outputOf(t, "", "run", r.Link),
+		html.UnescapeString(outputOf(t, "", "link", "--html", r.File)),
+	} {
+		for _, line := range r.Account {
+			require.True(t, strings.Contains(text, line.String()), line)
+		}
+	}
+}
+
 func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
@@ -144,6 +164,8 @@ func TestNodeCrashAndPartitionAreTracedAndReplayed(t *testing.T) {
 		require.Contains(t, text, fmt.Sprintf(`"to":"%d","note":"suspects"`, cut))
 		require.NotContains(t, text, "secret")
 	}
+	require.NotContains(t, r.Sensitive, "keys or values")
+	requireAccountIsShown(t, &r, lines)
 	for _, n := range r.Nodes {
 		out, log, code := run(t, "replay", n.Inputs)
 		require.Zero(t, code, out+log)

@@ -83,21 +83,3 @@ func TestMergedTraceHasOnlyCommandsSampledByAllNodes(t *testing.T) {
 	alone := Merge([]*Recording{&p.nodes[0]}, 0)
 	require.Regexp(t, `(?s)"slot":24.*node 2 are missing`, string(alone.Lines()))
 }
-
-func TestShortenedTraceKeepsTheElectionAndBothEndsOfEachMessage(t *testing.T) {
-	var p recordingPair
-	p.addCommands(500)
-	p.addMessage(2, "prepare", true)
-	p.addEvent(2, "lead", "")
-	p.addCommands(500)
-	merged := p.merge(0)
-	b, missing := merged.Abridge(func(b []byte) bool { return len(b) < 5000 })
-	lines := string(b)
-	require.Zero(t, missing)
-	require.InDelta(t, 4800, len(b), 200)
-	require.Regexp(t, `(?s)accepted.*prepare.*lead.*accepted`, lines)
-	require.Equal(t, strings.Count(lines, "send"), strings.Count(lines, "deliver"))
-	b, missing = merged.Abridge(func(b []byte) bool { return len(b) < 200 })
-	require.Contains(t, string(b), "lead")
-	require.Equal(t, 2, missing)
-}

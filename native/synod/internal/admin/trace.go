@@ -41,10 +41,11 @@ func TraceCommand() *cobra.Command {
 	var f traceFlags
 	c := &cobra.Command{
 		Use:   "trace [DIR...]",
-		Short: "Merge the recent events of all nodes into a trace file and a link",
+		Short: "Say what happened in the cluster, and save its recent events as a trace",
 		Long: `Merge the flight recorders of all nodes into one trace file and a link, which you can
-open in the web page. Even if the nodes' clocks differ, no message arrives in the trace before it
-was sent.
+open in the web page. The command begins with an account of what happened, in plain sentences. The
+file and the link contain that account too. Even if the nodes' clocks differ, no message arrives in
+the trace before it was sent.
 
 The command gets the member list from the node at --endpoint, and fetches a recording from every
 node. For a node that is down, pass its data directory, or a directory with copies of its
@@ -52,7 +53,7 @@ flight-* files. If you pass directories and no --endpoint, no node is contacted.
 
 The recent inputs of each node are written next to the trace file. 'synod replay' and the web
 page use them to rerun that node's replica. The files contain no keys or values unless a node ran
-with --trace-values.
+with --trace-values. The command tells you if the trace holds addresses, paths, keys or values.
 
 The exit code is 0 if the trace includes all nodes, 1 if a node is missing, and 2 if a flag or a
 directory is invalid.`,
@@ -214,11 +215,16 @@ func (f *traceFlags) fetchRecording(ctx context.Context, n uint8,
 // ReadFlightDir reads the recent events that a node's flight recorder has stored in a directory. It
 // does not modify the directory.
 func ReadFlightDir(dir string) (*flight.Recording, error) {
+	return ReadFlightFiles(dir, !isDirLocked(dir))
+}
+
+// ReadFlightFiles is like ReadFlightDir, for a caller that knows whether the node is dead.
+func ReadFlightFiles(dir string, isDead bool) (*flight.Recording, error) {
 	names, err := flight.List(dir)
 	if err != nil {
 		return nil, err
 	}
-	r := &flight.Recording{Dead: !isDirLocked(dir)}
+	r := &flight.Recording{Dead: isDead}
 	for _, name := range names {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a running node deletes old files
@@ -256,7 +262,11 @@ func fetchFlightRecording(ctx context.Context, t *remote.Flags,
 		return nil, err
 	}
 	defer conn.Close()
+	return DownloadRecording(ctx, conn)
+}
 
+// DownloadRecording downloads the recording of the node at the other end of a connection.
+func DownloadRecording(ctx context.Context, conn *grpc.ClientConn) (*flight.Recording, error) {
 	read := func(name string, patience time.Duration) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()

@@ -15,14 +15,16 @@ import (
 // TraceReport describes the files that `synod trace` wrote. Scripts rely on its JSON field names.
 type TraceReport struct {
 	File       string             `json:"file"`
-	Events     int                `json:"events"`
+	Account    []flight.Line      `json:"account"` // what happened, in plain sentences
+	Events     int                `json:"events"`  // not counting the lines of the account
 	Began      time.Time          `json:"began"`   // time 0 of the trace
 	Skipped    int                `json:"skipped"` // lines that are damaged or over the limit
 	Nodes      []nodeTraceSummary `json:"nodes"`
 	Missing    []missingNode      `json:"missing"`
-	Link       string             `json:"link"` // "" if there are no events
+	Link       string             `json:"link"` // "" if the trace is empty
 	LinkEvents int                `json:"link_events"`
 	LinkLacks  int                `json:"link_lacks"` // election and fault events not in the link
+	Sensitive  []string           `json:"sensitive"`  // see cli.SensitiveContents
 }
 
 type nodeTraceSummary struct {
@@ -46,7 +48,9 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 		recordings = append(recordings, o.recording)
 	}
 	t := flight.Merge(recordings, last)
-	r.Events = len(t.Log.Records)
+	r.Account = append([]flight.Line{}, flight.AccountOf(t.Log)...)
+	r.Events = flight.CountEvents(t.Log)
+	r.Sensitive = cli.SensitiveContents(t.Log)
 	r.Began = t.Began.UTC()
 	r.Skipped = t.Skipped
 
@@ -73,12 +77,16 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 		r.Nodes = append(r.Nodes, n)
 	}
 
-	r.Link, r.LinkEvents, r.LinkLacks = cli.TraceLink(t, publicURL)
+	link, excerpt := cli.TraceLink(t.Log, publicURL)
+	r.Link = link
+	r.LinkEvents = excerpt.Events
+	r.LinkLacks = excerpt.Missing
 	return nil
 }
 
 // Print writes the report in human-readable form.
 func (r *TraceReport) Print(out io.Writer) {
+	cli.PrintAccount(out, r.Account)
 	if r.Events == 0 {
 		fmt.Fprintf(out, "%s: only heartbeats; use --last 0 to include older events\n\n", r.File)
 	} else {
@@ -115,17 +123,23 @@ func (r *TraceReport) Print(out io.Writer) {
 		fmt.Fprintf(out, "\n%d lines were skipped: they are damaged or over the limit\n", r.Skipped)
 	}
 
+	if notice := cli.SensitiveNotice(r.Sensitive); notice != "" {
+		fmt.Fprintf(out, "\n%s\n", notice)
+	}
+
 	holds := "the whole trace"
 	switch {
 	case r.Link == "":
 		return
 	case r.LinkLacks > 0:
-		holds = fmt.Sprintf("%d events, covering the newest elections and faults", r.LinkEvents)
+		holds = fmt.Sprintf("the account and %d events, but not all elections and faults",
+			r.LinkEvents)
 	case r.LinkEvents < r.Events:
-		holds = fmt.Sprintf("%d events: elections, faults, and events near them or near the end",
+		holds = fmt.Sprintf("the account and %d events, including all elections and faults",
 			r.LinkEvents)
 	}
 	fmt.Fprintf(out, "\nDrop any of these files on the web page to view it.\n"+
+		"'synod link --html' turns the trace into a page that you can attach to a postmortem.\n"+
 		"This link contains %s:\n%s\n", holds, r.Link)
 }
 

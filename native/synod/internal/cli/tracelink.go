@@ -1,31 +1,27 @@
 package cli
 
 import (
-	"bytes"
-	"strings"
-
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // TraceLinkBytes limits the length of a URL that contains a trace, so that it fits into a terminal
 // and a chat message.
 const TraceLinkBytes = 8000
 
-// TraceLink returns a link that opens the most important events of a trace in the web page, or ""
-// if there are none. events is the number of events in the link, and lacks is the number of
-// election and fault events that did not fit.
-func TraceLink(t *flight.Trace, publicURL string) (url string, events, lacks int) {
-	// The page encodes a trace like a scenario, but with the prefix #t= instead of #s=.
+// TraceLink returns a link that opens the account and the most important events of a trace in the
+// web page, or "" if the trace is empty. It also returns the part of the trace that the link holds.
+func TraceLink(log *trace.Log, publicURL string) (string, flight.Excerpt) {
 	encode := func(lines []byte) string {
-		return strings.Replace(link.Link{Text: string(lines)}.String(), "#s=", "#t=", 1)
+		return links.Target{Link: link.Link{Text: string(lines)}, Events: true}.String()
 	}
-	lines, lacks := t.Abridge(func(lines []byte) bool {
+	excerpt := flight.Abridge(log, func(lines []byte) bool {
 		return len(lines) <= link.MaxTextBytes && len(encode(lines)) <= TraceLinkBytes
 	})
-	events = bytes.Count(lines, []byte("\n"))
-	if events > 0 {
-		url = publicURL + encode(lines)
+	if len(excerpt.Lines) == 0 {
+		return "", excerpt
 	}
-	return url, events, lacks
+	return publicURL + encode(excerpt.Lines), excerpt
 }

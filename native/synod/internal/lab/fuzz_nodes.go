@@ -127,7 +127,7 @@ func (f *fuzzFlags) writeTrace(x *wholeNodeFuzzFailure) error {
 	o := f.nodeSimOptions()
 	o.Trace = true
 	r := runNodeSimulation(x.Seed, o)
-	x.Link, _, _ = cli.TraceLink(r.Trace, f.publicURL)
+	x.Link, _ = cli.TraceLink(r.Trace.Log, f.publicURL)
 	name := fmt.Sprintf("whole-node-%d", x.Seed)
 	log := r.Plan.String() + strings.Join(r.Log, "\n") + "\n"
 	err := errors.Join(os.WriteFile(name+".jsonl", r.Trace.Lines(), 0o644),

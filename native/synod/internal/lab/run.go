@@ -45,7 +45,8 @@ code is 0 or 2. If a search of that run finds a violation, or a state that an ex
 about, --svg draws the run that leads there instead. With --protocol, the result of each check is
 printed instead of the expectations, which were written for a different protocol.
 
-The argument can also be a trace, as a file or a link. A trace cannot be run, but --svg draws it.`,
+The argument can also be a trace, as a file or a link. A trace cannot be run, so the command lists
+its account of what happened, and --svg draws it.`,
 		Example: `  synod run K-15
   synod run --svg K-15 > picture.svg
   synod run --trace K-15 | jq .kind

@@ -93,7 +93,10 @@ The text is in the fragment after the #, which browsers never send to a server. 
 a checksum (c=…), so a damaged or truncated link is rejected instead of opening a different run.
 
 With --html, print one file that holds the playground and opens the scenario, without a network.
-The argument can also be a lesson. If you give none, the file opens the start page.`,
+The argument can also be a lesson. If you give none, the file opens the start page.
+
+The argument can also be a trace. If it has more than 256 KiB of events, it is abridged, but keeps
+its whole account. The command tells you if the result holds addresses, paths, keys or values.`,
 		Example: "  synod link --html B-14 > run.html",
 		Args: func(c *cobra.Command, args []string) error {
 			if asHTML && len(args) == 0 {

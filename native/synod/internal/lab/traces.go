@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/links"
@@ -32,11 +33,16 @@ func decodeIfUTF16(b []byte) string {
 	return string(b)
 }
 
+func readTrace(lines []byte) *trace.Reader {
+	r := trace.NewReader()
+	r.Take(lines)
+	r.Finish()
+	return r
+}
+
 // parseTrace parses s as a trace, and warns if some lines are not events.
 func (s *scenarioInput) parseTrace() (*trace.Reader, error) {
-	r := trace.NewReader()
-	r.Take([]byte(s.text))
-	r.Finish()
+	r := readTrace([]byte(s.text))
 	if len(r.Log.Records) == 0 {
 		return nil, cli.BadInputf("%s has no events; expected one JSON object per line", s.name)
 	}
@@ -49,46 +55,77 @@ func (s *scenarioInput) parseTrace() (*trace.Reader, error) {
 
 // traceURLFragment returns the URL fragment of a link that contains the trace in s.
 func (s *scenarioInput) traceURLFragment() (string, error) {
-	r, err := s.parseTrace()
-	if err != nil {
-		return "", err
-	}
-	target, err := s.traceLink(r)
+	// A link that cannot be complete should at least be short enough for a chat message.
+	target, _, err := s.traceToShare(func(log *trace.Log) flight.Excerpt {
+		_, excerpt := cli.TraceLink(log, "")
+		return excerpt
+	})
 	return target.String(), err
 }
 
-// traceLink returns the link that contains the events of r, which has read s.
-func (s *scenarioInput) traceLink(r *trace.Reader) (links.Target, error) {
-	var lines []byte
-	for i := range r.Log.Records {
-		lines = r.Log.AppendJSON(lines, i)
-		if len(lines) > link.MaxTextBytes {
-			return links.Target{}, cli.BadInputf(
-				"%s is too large for a link, which holds 256 KiB of events; send the file instead",
-				s.name)
-		}
-	}
-	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}, nil
-}
+func fitsInLink(lines []byte) bool { return len(lines) <= link.MaxTextBytes }
 
-func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
+// traceToShare returns a link to the trace in s, and the events in that link. It calls abridge if
+// the trace is too large, and tells the sender what the link holds.
+func (s *scenarioInput) traceToShare(
+	abridge func(*trace.Log) flight.Excerpt) (links.Target, *trace.Reader, error) {
 	r, err := s.parseTrace()
 	if err != nil {
-		return nil, err
+		return links.Target{}, nil, err
 	}
-	target, err := s.traceLink(r)
+
+	var lines []byte
+	for i := 0; i < len(r.Log.Records) && fitsInLink(lines); i++ {
+		lines = r.Log.AppendJSON(lines, i)
+	}
+	if !fitsInLink(lines) {
+		excerpt := abridge(r.Log)
+		lines = excerpt.Lines
+		if !fitsInLink(lines) {
+			return links.Target{}, nil, cli.BadInputf(
+				"the account in %s is longer than the 256 KiB that a link holds; send the file instead",
+				s.name)
+		}
+		fmt.Fprintf(os.Stderr,
+			"synod: %s is abridged to %d of its %d events; send the file too if the recipient needs them all\n",
+			s.name, excerpt.Events, flight.CountEvents(r.Log))
+		r = readTrace(lines)
+	}
+
+	if notice := cli.SensitiveNotice(cli.SensitiveContents(r.Log)); notice != "" {
+		fmt.Fprintln(os.Stderr, notice)
+	}
+	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}, r, nil
+}
+
+// incidentDiagramEvents is about as many events as a failover takes. The page uses the same number.
+const incidentDiagramEvents = 150
+
+func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
+	target, r, err := s.traceToShare(func(log *trace.Log) flight.Excerpt {
+		return flight.Abridge(log, fitsInLink)
+	})
 	if err != nil {
 		return nil, err
 	}
 	target.View = s.view
-	summary := fmt.Sprintf("This trace has %d events at %d nodes.",
-		len(r.Log.Records), len(r.Log.Nodes))
-	return &webpage.Page{
-		Fragment:    target.String(),
-		Title:       "A recorded run",
-		Explanation: []string{summary},
-		Diagram:     drawTrace(r, "The run over time"),
-	}, nil
+
+	page := &webpage.Page{Fragment: target.String(), Title: "A recorded run"}
+	picture := &diagram.SVG{Title: "The run over time"}
+	// The lines are paragraphs, because a page's list of steps comes only after its diagram.
+	for _, line := range flight.AccountOf(r.Log) {
+		page.Explanation = append(page.Explanation, line.String())
+	}
+	if len(page.Explanation) > 0 {
+		page.Title = "What happened in the cluster"
+		picture.Max = incidentDiagramEvents
+	}
+	if events := flight.CountEvents(r.Log); events > 0 {
+		page.Explanation = append(page.Explanation,
+			fmt.Sprintf("This page holds %d events at %d nodes.", events, len(r.Log.Nodes)))
+		page.Diagram = drawTrace(r, picture)
+	}
+	return page, nil
 }
 
 // showTrace implements `synod run` for a trace, which can be printed or drawn, but not run or
@@ -109,21 +146,22 @@ func (f *runFlags) showTrace(w io.Writer, s *scenarioInput) error {
 	case f.printEvents:
 		writeTraceEvents(out, r.Log)
 	case f.svg:
-		out.Write(drawTrace(r, "A recorded run"))
+		out.Write(drawTrace(r, &diagram.SVG{Title: "A recorded run"}))
 	default:
+		cli.PrintAccount(out, flight.AccountOf(r.Log))
 		fmt.Fprintf(out, "%s is a trace of %d events at %d nodes. `synod run --svg` draws it.\n",
-			s.name, len(r.Log.Records), len(r.Log.Nodes))
+			s.name, flight.CountEvents(r.Log), len(r.Log.Nodes))
 	}
 	return nil
 }
 
-func drawTrace(r *trace.Reader, title string) []byte {
+func drawTrace(r *trace.Reader, picture *diagram.SVG) []byte {
 	options := diagram.Options{
 		Words:  scenario.WordsOfTrace(r, ""),
 		Beats:  scenario.BeatsOfTrace(r),
 		Detail: diagram.Story,
 	}
-	return diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options, &diagram.SVG{Title: title})
+	return diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options, picture)
 }
 
 func writeTraceEvents(out *bufio.Writer, log *trace.Log) {
