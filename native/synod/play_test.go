@@ -277,6 +277,42 @@ func TestDemoClusterReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 		20*time.Millisecond, "a node outlives its parent")
 }
 
+func TestLastMinuteOfTheDemoClusterIncludesAKilledAndAFrozenNode(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	p := startPlay(t)
+	post := func(path string) *http.Response {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, p.pageURL+path, nil)
+		require.NoError(t, err)
+		r.Header.Set("Origin", strings.TrimSuffix(p.pageURL, "/"))
+		answer, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		return answer
+	}
+	lastMinute := func() (m play.LastMinute) {
+		answer := post("last-minute")
+		defer answer.Body.Close()
+		require.Equal(t, http.StatusOK, answer.StatusCode)
+		require.NoError(t, json.NewDecoder(answer.Body).Decode(&m))
+		return m
+	}
+	put(t, p.client(t), "a", "1")
+	// The request also makes every node write its recording.
+	require.Contains(t, lastMinute().Notice, "keys or values")
+
+	require.NoError(t, post("nodes/1/stop").Body.Close())
+	frozen := nodePID(t, p.dataDir, 2)
+	require.NoError(t, syscall.Kill(frozen, syscall.SIGSTOP))
+	defer func() { require.NoError(t, syscall.Kill(frozen, syscall.SIGCONT)) }()
+
+	m := lastMinute()
+	require.Contains(t, m.Trace, `"node":"1","kind":"crash"`)
+	require.Contains(t, m.Trace, `"node":"2"`)
+	require.NotContains(t, m.Trace, `"node":"2","kind":"crash"`)
+	require.Contains(t, m.Trace, "account-incident")
+	require.Contains(t, outputOf(t, "", "run", m.Link), "What happened")
+}
+
 // hasExited reports whether a process has ended. An orphan remains a zombie until process 1 reaps
 // it, which in a container may never happen.
 func hasExited(pid int) bool {

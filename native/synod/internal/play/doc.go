@@ -26,4 +26,7 @@
 //   - POST /nodes/N/stop, POST /nodes/N/restart, POST /steps/STEP and POST /reset require the
 //     page's own Origin header. They return 204, or 409 with the reason for a failure. A step runs
 //     in the background, and any of the other three requests ends it without a result.
+//   - POST /last-minute requires that header too, and does not end a step. It returns what
+//     `synod trace --last 1m` would write, as JSON with the fields trace, link and notice. The last
+//     one tells the sender what the trace holds. It returns 409 if no node has a recording.
 package play

@@ -20,6 +20,7 @@ func webUIHandler(c *localCluster) http.Handler {
 	mux.Handle("/", playground.Handler(playground.Options{PublicURL: c.flags.publicURL}))
 	mux.HandleFunc("GET /cluster.json", t.serveClusterJSON)
 	mux.Handle("POST /reset", nodeControlHandler(t.reset))
+	mux.Handle("POST /last-minute", requireOwnPage(c.serveLastMinute))
 	for name := range faults {
 		mux.Handle("POST /steps/"+name, nodeControlHandler(func() error { return t.start(name) }))
 	}
@@ -104,9 +105,19 @@ func proxyToNode(n *localNode) http.Handler {
 	}
 }
 
-// nodeControlHandler returns a handler that runs action. It accepts requests only from the page of
-// `synod play`, and not from other sites.
+// nodeControlHandler returns a handler that runs action for the page of `synod play`.
 func nodeControlHandler(action func() error) http.HandlerFunc {
+	return requireOwnPage(func(w http.ResponseWriter, _ *http.Request) {
+		if err := action(); err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
+	})
+}
+
+// requireOwnPage accepts requests only from the page of `synod play`, and not from other sites.
+func requireOwnPage(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		// A browser sets the Origin and Sec-Fetch-Site headers, and scripts cannot change them.
 		// Only old browsers omit Sec-Fetch-Site. A page on another port of this machine also counts
@@ -117,11 +128,7 @@ func nodeControlHandler(action func() error) http.HandlerFunc {
 				http.StatusForbidden)
 			return
 		}
-		if err := action(); err != nil {
-			http.Error(w, err.Error(), http.StatusConflict)
-			return
-		}
-		w.WriteHeader(http.StatusNoContent)
+		next(w, r)
 	}
 }
 
