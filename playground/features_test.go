@@ -31,6 +31,7 @@ var quickTests = map[string]string{
 	"lesson editor":   "TestTeacherWritesALessonAndSendsItAsALink",
 	"presenting":      "TestPresentationRemoteStepsForwardAndBackThroughALesson",
 	"saved pages":     "TestSavedPageOpensOfflineAndSavesItselfAgain",
+	"trace's account": "TestTraceOpensWithItsAccountAtTheLastIncident",
 	"embedding":       "TestIframeOpensInPresentationMode",
 	"game":            "TestGameLevelCanBePlayedByTappingTheClusterView",
 	"library search":  "TestEnterKeyOpensTheBestMatchOfALibrarySearch",

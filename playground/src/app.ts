@@ -29,7 +29,7 @@ export interface Deferred {
   savePage(): void;
   copySearchLink(scenario: string): void;
   copyGameLink(caption: string, link: string): void;
-  /** The heading of a run that comes from a live cluster or from a file. */
+  /** The heading, and any account, of a run that comes from a live cluster or from a file. */
   traceHeader(): TemplateResult;
   /** The game's panel, if the run is one of its levels. */
   game(): TemplateResult | undefined;

@@ -41,6 +41,9 @@ func (p *tab) checkClusterTrace(killed, other *realNode) {
 		p.dropBytes(filepath.Base(name), b)
 	}
 	drop(report.File)
+	p.wait(currentLineJS)
+	p.press("#story", "Open in the workbench")
+	p.do(`document.querySelector("[title^='To the end']").click()`)
 	p.wait(`document.querySelector("#tables th.down")`)
 	require.Len(p.t, report.Nodes, 3)
 	for _, n := range report.Nodes {
@@ -55,7 +58,7 @@ func (p *tab) checkClusterTrace(killed, other *realNode) {
 	p.awaitText(".legend, #legend", "alarm") // the diagram marks the mismatch
 	require.Empty(p.t, p.accessibilityViolations())
 	p.do(fmt.Sprintf("location.hash = %q", report.Link))
-	p.wait(`!document.querySelector(".replayed") && document.querySelector("#tables th.down")`)
+	p.wait(`!document.querySelector(".replayed") && ` + currentLineJS)
 }
 
 // corruptExcerpt corrupts an excerpt from `synod trace`. It changes the recorded hash of one

@@ -63,7 +63,8 @@ func servePageOf(t *testing.T, address string) string {
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	mux := http.NewServeMux()
 	mux.Handle("/", playground.New(site, playground.Options{}))
-	for _, path := range strings.Fields("/cluster.json /trace /kv /nodes/ /steps/ /reset") {
+	const paths = "/cluster.json /trace /kv /nodes/ /steps/ /reset /last-minute"
+	for _, path := range strings.Fields(paths) {
 		mux.Handle(path, proxy)
 	}
 	server := httptest.NewServer(mux)

@@ -195,6 +195,8 @@ func TestRealClusterTraceIsDrawnAndSaved(t *testing.T) {
 	p.press(".live", "Save the last minute")
 	p.wait(`window.kept`)
 	p.awaitToast("Saved the last minute as synod-")
+	p.awaitToast("holds keys or values")
+	p.awaitToast("run synod trace")
 	lines := eval[int](p, `window.kept.text().then((text) => text.trim().split("\n").length)`)
 	require.Greater(t, lines, 20)
 	p.dropFile("kept.jsonl", "window.kept")

@@ -141,10 +141,10 @@ const LOOP_SEGMENTS = 12;
 
 /**
  * Returns where an arrow ends on the time axis. The arrow of an undelivered message grows with the
- * playhead.
+ * playhead, unless it is a stub.
  */
 export function arrowEnd(s: Scene, a: Arrow): number {
-  return a.end < 0 ? Math.max(a.x2, Math.min(s.playhead, s.layout.width)) : a.x2;
+  return a.end < 0 && !a.isStub ? Math.max(a.x2, Math.min(s.playhead, s.layout.width)) : a.x2;
 }
 
 /** The line of a message on screen: two points, or a loop if a node sends it to itself. */
@@ -154,7 +154,9 @@ export function arrowPath(s: Scene, a: Arrow): Point[] {
   const rows = a.to - a.from;
   // An arrow that stopped halfway could end on a third node's lifeline and seem addressed to it.
   const row =
-    a.end < 0 ? a.to - Math.sign(rows) * SHORT_OF_RECEIVER : a.from + (rows * a.reach) / WHOLE;
+    a.end < 0 && !a.isStub
+      ? a.to - Math.sign(rows) * SHORT_OF_RECEIVER
+      : a.from + (rows * a.reach) / WHOLE;
   return [point(v, a.x1, a.from), point(v, arrowEnd(s, a), row)];
 }
 

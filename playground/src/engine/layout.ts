@@ -71,6 +71,11 @@ export interface Arrow {
   /** The node whose ballot or command the message carries. */
   owner: number;
   lost: boolean;
+  /**
+   * Whether a real node has sent the message, and no recording shows its end. It has probably
+   * arrived or been lost long ago, so it must not stay in flight.
+   */
+  isStub: boolean;
   hue: number;
   dash: Dash;
   head: Head;
@@ -143,6 +148,8 @@ export class Layout {
     figures: number[],
     shape: LayoutOptions,
     nodes: { name: string }[] = [],
+    /** Whether the events were recorded by real nodes. See `Arrow.isStub`. */
+    private isRecorded = false,
   ) {
     this.colours = castColours(nodes);
     this.x = new Int32Array(arrays.x);
@@ -215,6 +222,7 @@ export class Layout {
       from: a.from(i),
       to: a.to(i),
       owner: a.owner(i),
+      isStub: this.isRecorded && a.end(i) < 0,
       lost: (a.flags(i) & Flag.Lost) !== 0,
       hue: this.hueOf(a, i),
       dash: style & 15,
@@ -277,7 +285,7 @@ export class Layout {
   }
 
   private arrowEnd(i: number): number {
-    return this.arrows.end(i) < 0 ? this.width : this.arrows.x2(i);
+    return this.arrows.end(i) < 0 && !this.isRecorded ? this.width : this.arrows.x2(i);
   }
 
   private blockMaxima(): Int32Array {

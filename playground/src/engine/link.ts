@@ -48,10 +48,14 @@ export async function encode(text: string, view: View = {}): Promise<string> {
  * Returns the link to a trace given as JSON lines, or "" if the trace is too long. It is encoded
  * like a scenario but begins with `#t=`, so that versions without trace links reject it.
  */
-export async function encodeTrace(lines: string, at: number): Promise<string> {
-  if (lines.length > DECODED_BYTES) return "";
+export async function encodeTrace(
+  lines: string,
+  at: number,
+  longest = LONGEST_TRACE,
+): Promise<string> {
+  if (new Blob([lines]).size > DECODED_BYTES) return "";
   const link = withChecksum(await encode(lines, { at })).replace("#s=", "#t=");
-  return link.length > LONGEST_TRACE ? "" : link;
+  return link.length > longest ? "" : link;
 }
 
 /** The pattern of a link's view options. */

@@ -2,6 +2,8 @@
 
 import type { App } from "../app";
 import type { Cores } from "../engine/cores";
+import { encodeTrace } from "../engine/link";
+import { sensitiveNotice } from "../model/sensitive";
 import { ExternalRun } from "../state/external-run";
 import type { Run } from "../state/run";
 import type { Listing } from "../state/served-by";
@@ -33,6 +35,13 @@ const MINUTE_MS = 60_000;
 /** The app, with the live cluster that serves the page. */
 export interface ClusterApp extends App {
   cluster: Cluster;
+}
+
+/** native/synod/internal/play/last_minute.go describes the fields. The link may be empty. */
+interface LastMinute {
+  trace: string;
+  link: string;
+  notice: string;
 }
 
 export class Cluster {
@@ -205,8 +214,16 @@ export class Cluster {
     return span > (moved ? PAUSED_HISTORY_MS : 2 * HISTORY_MS) ? HISTORY_MS : 0;
   }
 
-  /** Returns the events of the last minute as JSON lines. */
-  lastMinute(): Promise<string> {
-    return this.feed.core.lines(MINUTE_MS);
+  /** Whether there is anything to save. `synod play` also reads the files of stopped nodes. */
+  get hasLastMinute(): boolean {
+    return this.controlled || this.run.state.trace.count > 0;
+  }
+
+  /** Returns the last minute. It has an account only if `synod play` merges it. */
+  async lastMinute(): Promise<LastMinute> {
+    if (this.controlled) return (await this.reports.post("last-minute")).json();
+    const trace = await this.feed.core.lines(MINUTE_MS);
+    const notice = sensitiveNotice(this.run.state.trace);
+    return { trace, link: await encodeTrace(trace, -1), notice };
   }
 }

@@ -67,7 +67,7 @@ function actionBar(app: ClusterApp): TemplateResult {
     <button class="button" aria-expanded=${cluster.showsKeys} @click=${toggleKeys}>Keys</button>
     <button class="button" @click=${open("diagram")}>Diagram</button>
     <button class="button" @click=${open("cluster")}>Events</button>
-    <button class="button long" ?disabled=${!cluster.run.state.trace.count}
+    <button class="button long" ?disabled=${!cluster.hasLastMinute}
       @click=${() => app.saveLastMinute()}>Save the last minute</button>
   </div>`;
 }

@@ -117,11 +117,12 @@ export class Reports {
   }
 
   /** Asks `synod play` for an action. Throws the server's reason if that fails. */
-  async post(path: string): Promise<void> {
+  async post(path: string): Promise<Response> {
     try {
       // Under the page's own referrer policy, some browsers would hide the origin from the server.
       const answer = await fetch(path, { method: "POST", referrerPolicy: "same-origin" });
       if (!answer.ok) throw new Error((await answer.text()).trim());
+      return answer;
     } finally {
       await this.refresh();
     }

@@ -1,7 +1,9 @@
 // The heading above a run that does not come from a scenario: the live cluster, or a file.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
 import { time } from "../model/narration";
+import { countEvents, isAbridged } from "../model/trace-account";
 import { icon } from "../ui/icons";
 import type { ClusterApp } from "./cluster";
 import { summary } from "./sentence";
@@ -19,7 +21,7 @@ export function traceHeader(app: ClusterApp): TemplateResult {
 }
 
 function cluster(app: ClusterApp): TemplateResult {
-  const { moved, trace, describe } = app.run.state;
+  const { moved, describe } = app.run.state;
   const part = describe?.part ?? 1;
   // The summary describes the present, which would contradict an earlier picture.
   const about = moved ? "This is an earlier moment." : summary(app.cluster);
@@ -32,21 +34,33 @@ function cluster(app: ClusterApp): TemplateResult {
       <button class="act ${moved ? "paused" : ""}" @click=${() => app.player.toggle()}>
         ${icon(moved ? "play" : "pause")} ${moved ? "Back to now" : "Pause"}
       </button>
-      <button class="act" ?disabled=${!trace.count} @click=${() => app.saveLastMinute()}>
+      <button class="act" ?disabled=${!app.cluster.hasLastMinute}
+        @click=${() => app.saveLastMinute()}>
         Save the last minute
       </button>
     </div>`;
 }
 
 function file(app: ClusterApp): TemplateResult {
+  return html`<p class="about">${extentOf(app)}</p>
+  ${otherVersion(app)} ${comparison(app)}`;
+}
+
+/** Says how much a trace from a file or a link holds. */
+export function extentOf(app: App): string {
   const { trace, describe } = app.run.state;
   const { skipped = 0, nodes = [] } = describe ?? {};
-  const span = trace.count ? time(trace.at(trace.count - 1) - trace.at(0)) : "";
-  return html`<p class="about">
-    ${several(trace.count, "event")} from ${several(nodes.length, "node")} over ${span}.
-    ${skipped ? `${several(skipped, "line")} could not be read.` : nothing}
-  </p>
-  ${otherVersion(app)} ${comparison(app)}`;
+  const events = countEvents(trace);
+  const span = events ? time(trace.at(trace.count - 1) - trace.at(0)) : "";
+  return [
+    events
+      ? `${several(events, "event")} from ${several(nodes.length, "node")} over ${span}.`
+      : "There are no events to draw.",
+    isAbridged(trace) ? "The sender's file has more." : "",
+    skipped ? `${several(skipped, "line")} could not be read.` : "",
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
 function otherVersion(app: ClusterApp): TemplateResult | typeof nothing {

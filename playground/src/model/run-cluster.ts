@@ -164,6 +164,7 @@ export function messagesAt(moment: Omit<Moment, "cells" | "rows">): FrameMessage
     // hide the messages that were lost during the setup, because they would be a distraction.
     const inSetup = arrow.end < openAt && openAt < snapshot.events;
     if (message.lost && (inSetup || arrow.x2 < playhead - LINGER)) return [];
+    if (arrow.isStub && arrow.x2 < playhead - LINGER) return [];
     return { ...message, position: Math.round(WHOLE * progress(arrow, playhead)) };
   });
   return messages.slice(-MAX_MESSAGES);

@@ -68,14 +68,13 @@ export function legend(app: App, scene: Scene): TemplateResult {
   const kinds = [...new Set(marks.map((m) => m.kind))].filter((kind) => MARK_NAMES[kind]);
   const deliveries = new Set(arrows.flatMap((a) => deliveriesOf(a, scene, inSight)));
   const skips = layout.folds.some((fold) => inSight(fold.x));
+  const names = { ...DELIVERY_NAMES };
+  if (arrows.some((a) => a.isStub)) names.flying = "in flight, or arrival not recorded";
   return html`<ul class="key" aria-label="Legend">
     ${owners(app, arrows)} ${styles(arrows)}
     ${(Object.keys(DELIVERY_NAMES) as Delivery[])
       .filter((delivery) => deliveries.has(delivery))
-      .map(
-        (delivery) =>
-          html`<li>${onArrow(deliveryParts(delivery))}${DELIVERY_NAMES[delivery]}</li>`,
-      )}
+      .map((delivery) => html`<li>${onArrow(deliveryParts(delivery))}${names[delivery]}</li>`)}
     ${kinds.sort((a, b) => a - b).map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
     ${skips ? html`<li>${glyph(SKIPPED_TIME)}time skipped</li>` : nothing}
   </ul>`;
@@ -93,7 +92,7 @@ function deliveriesOf(a: Arrow, scene: Scene, inSight: (x: number) => boolean): 
   if (a.flags & Flag.Self) return [];
   const deliveries: Delivery[] = [];
   const inFlight = a.send < scene.position && (a.end < 0 || a.end >= scene.position);
-  if (inFlight && inSight(scene.playhead))
+  if (inFlight && inSight(a.isStub ? a.x2 : scene.playhead))
     deliveries.push(a.flags & Flag.Held ? "held" : "flying");
   if (a.flags & (Flag.Lost | Flag.Corrupt) && inSight(a.x2))
     deliveries.push(a.lost ? "lost" : "corrupt");

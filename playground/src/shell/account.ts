@@ -143,7 +143,7 @@ function hasSeveralChanges(app: App): boolean {
 }
 
 /** On a phone, the account is below the picture, which may have scrolled out of sight. */
-function revealPicture(): void {
+export function revealPicture(): void {
   document.querySelector("#picture")!.scrollIntoView({ block: "nearest" });
 }
 

@@ -16,7 +16,6 @@ import { parseGame } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
 import { type DiagramsApp, RunBeside } from "../learn/two-diagrams";
 import { Cluster, type ClusterApp } from "../live/cluster";
-import { traceHeader } from "../live/trace-header";
 import { withoutFinding } from "../model/failure";
 import { messageEvents } from "../model/navigation";
 import { whyButton } from "../panels/causes";
@@ -47,10 +46,12 @@ import { deliver, isBuilding, isNewRun } from "./moves";
 import type { MyRunsApp } from "./my-runs";
 import { fading, leaveButton, readingPage, statesOutcome } from "./reading";
 import { share } from "./share";
+import { tracePage } from "./trace-page";
 
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
 export { newSheet } from "../editor/templates";
+export { accountOf, openingOf } from "../model/trace-account";
 export { comparison } from "../panels/compare";
 export { events } from "../panels/event-list";
 export { applyDraft } from "../panels/faults";
@@ -162,7 +163,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     savePage: () => saveRunPage(app),
     copySearchLink: (scenario) => copySearchLink(app, scenario),
     copyGameLink: (caption, link) => copyGameLink(app, caption, link),
-    traceHeader: () => traceHeader(app),
+    traceHeader: () => tracePage(app),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),
     lessonSlide: (here) => lessonSlide(app, here),

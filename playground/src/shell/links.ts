@@ -3,6 +3,7 @@
 import type { App } from "../app";
 import type { WebPage } from "../export/web-page";
 import { FAILURE_TITLE } from "../model/failure";
+import { sensitiveNotice } from "../model/sensitive";
 import type { SettingsApp } from "../panels/settings-form";
 import type { Offer } from "../state/store";
 import { type SharedLink, shareLink } from "../ui/clipboard";
@@ -42,7 +43,9 @@ function copyLinkOfRun(app: SettingsApp, text: SharedLink["text"]): void {
   const notice = (copied: string): [string, ...Offer[]] => {
     const { link } = app.store.state;
     const full = app.address.base + link;
-    if (copied === full) return [fullLinkNotice(link.length)];
+    const { source, trace } = app.run.state;
+    const contents = source === "file" ? ` ${sensitiveNotice(trace)}`.trimEnd() : "";
+    if (copied === full) return [fullLinkNotice(link.length) + contents];
     const { open } = app.run.state;
     return [
       `Link copied. It opens ${open ? `${open} from the library` : "this lesson page"}.`,

@@ -90,7 +90,7 @@ function revealMoves(moves: Element | undefined): void {
 }
 
 /** A link that is opened in the same tab would otherwise keep the previous run's scroll offset. */
-function scrollToTop(added: Element | undefined): void {
+export function scrollToTop(added: Element | undefined): void {
   if (!added) return;
   for (const part of ["story", "stage"]) document.getElementById(part)!.scrollTop = 0;
 }
@@ -177,7 +177,7 @@ function selection(app: App): TemplateResult | typeof nothing {
   </p>`;
 }
 
-function openWorkbench(app: App): void {
+export function openWorkbench(app: App): void {
   app.player.stop();
   if (!isSearchAlone(app)) app.store.set({ picture: app.picture });
   app.address.edit();

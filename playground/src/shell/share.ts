@@ -2,12 +2,12 @@
 
 import type { App } from "../app";
 import { paint } from "../diagram/paint";
-import { encodeTrace } from "../engine/link";
 import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
 import type { ClusterApp } from "../live/cluster";
 import { ROUTINE } from "../panels/causes";
 import { missingFrom } from "../play/safeguards";
+import type { Offer } from "../state/store";
 import { copy } from "../ui/clipboard";
 import { save } from "../ui/download";
 import { clusterAtMoment } from "./cluster-picture";
@@ -83,18 +83,37 @@ function lastNotable({ run }: App, position: number): number {
   return position;
 }
 
-/**
- * Saves the last minute of the live cluster as a file, and copies a link if the trace fits in one.
- */
-export async function saveLastMinute({ cluster, address, session }: ClusterApp): Promise<void> {
-  const lines = await cluster.lastMinute();
+/** How long the toast about a saved trace stays. It has several sentences. */
+const SAVED_MS = 20_000;
+
+/** Saves the last minute of the live cluster as a file, and copies a link if there is one. */
+export function saveLastMinute(app: ClusterApp): void {
+  app.session.toast("Collecting the last minute…", SAVED_MS);
+  saveAndAnnounce(app).catch((error: Error) =>
+    app.session.toast(`Could not save the last minute: ${error.message}.`, SAVED_MS),
+  );
+}
+
+async function saveAndAnnounce(app: ClusterApp): Promise<void> {
+  const { cluster, address, session } = app;
+  const { trace, link, notice } = await cluster.lastMinute();
   const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
-  save(new Blob([lines], { type: "application/x-ndjson" }), name);
-  const link = await encodeTrace(lines, -1);
-  const saved = `Saved the last minute as ${name}. Drop the file on this page to open it.`;
-  const copied = link && (await copy(address.base + link));
-  const more = copied
-    ? `A link to it was copied too (${link.length.toLocaleString("en")} characters).`
-    : `At ${Math.ceil(lines.length / 1024)} KB, it is too long for a link.`;
-  session.toast(`${saved} ${more}`, 10_000);
+  save(new Blob([trace], { type: "application/x-ndjson" }), name);
+
+  const isCopied = link && (await copy(address.base + link));
+  const sentences = [
+    `Saved the last minute as ${name}. Drop the file on this page to open it.`,
+    isCopied && `A link to it was copied too (${link.length.toLocaleString("en")} characters).`,
+    !link && `At ${Math.ceil(trace.length / 1024)} KB, it is too long for a link.`,
+    notice,
+    !cluster.controlled && "For an account of what happened, run synod trace.",
+  ];
+  const open: Offer = [
+    "Show what happened",
+    () => {
+      session.toast("");
+      void app.openTrace(trace, name);
+    },
+  ];
+  session.toast(sentences.filter(Boolean).join(" "), SAVED_MS, cluster.controlled ? [open] : []);
 }

@@ -22,7 +22,8 @@ function welcome(app: App): TemplateResult {
 export function story(app: App): TemplateResult {
   const { describe, broken, errors, pending } = app.run.state;
   const { tab, libraryDocument } = app.store.state;
-  if (app.run.state.source !== "text") return html`${app.deferred?.traceHeader()}${now(app)}`;
+  if (app.run.state.source !== "text")
+    return html`${app.deferred?.traceHeader()}${app.store.state.reading ? nothing : now(app)}`;
   if (!describe && !broken && !errors.length) return welcome(app);
   if (app.lessons.here && !app.deferred) return welcome(app);
   if (app.store.state.reading) return app.deferred?.readingPage() ?? welcome(app);

@@ -2,9 +2,12 @@
 // preview tells only what the link holds, so it has neither a learner's answers nor a search's.
 
 import { pageCores } from "../engine/cores";
-import { encode, withChecksum } from "../engine/link";
+import { encode, encodeTrace, withChecksum } from "../engine/link";
 import type { WebPage } from "../export/web-page";
 import { unmarked } from "../learn/markup";
+import { extentOf } from "../live/trace-header";
+import { sensitiveNotice } from "../model/sensitive";
+import { accountOf } from "../model/trace-account";
 import { hasSearch } from "../panels/search-results";
 import { describeSettings } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
@@ -16,8 +19,12 @@ import { defaultHeading } from "./reading";
 const REPEATS_SEARCH =
   "In a browser, this page searches for a run that fails, and shows the answer.";
 
+/** About as many events as a failover takes. `synod link --html` uses the same number. */
+const INCIDENT_EVENTS = 150;
+
 /** Returns the page for the run, the search or the lesson on screen. */
 export async function displayedPage(app: SettingsApp): Promise<WebPage> {
+  if (app.run.state.source === "file") return traceWebPage(app);
   if (app.run.state.source === "text") {
     await app.session.runTyped();
     await app.address.write();
@@ -66,6 +73,24 @@ async function runPage(app: SettingsApp, fragment: string): Promise<WebPage> {
     explanation: [about || untitled.about, ...paragraphs, hasSearch(app) ? REPEATS_SEARCH : ""],
     steps,
     picture: trace.count ? svgFile(await app.core.svg("", "The run over time", "")) : undefined,
+  };
+}
+
+async function traceWebPage(app: SettingsApp): Promise<WebPage> {
+  const { trace, position } = app.run.state;
+  // A file can hold a link that is too long to be sent by itself.
+  const fragment = await encodeTrace(await app.core.lines(0), position - 1, Infinity);
+  if (!fragment)
+    throw new Error("the trace is too large. To abridge it, run synod link --html on its file");
+
+  const account = accountOf(trace).map(({ event }) => trace.note(event));
+  const drawn = account.length ? INCIDENT_EVENTS : 0;
+  return {
+    fragment,
+    title: account.length ? "What happened in the cluster" : app.heading.title,
+    explanation: [...account, extentOf(app)],
+    picture: svgFile(await app.core.svg("", "", "", drawn)),
+    remark: sensitiveNotice(trace),
   };
 }
 

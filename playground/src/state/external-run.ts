@@ -60,6 +60,12 @@ export class ExternalRun {
     if (describe) void this.core.layout(this.shape);
   }
 
+  /** A file may also hold a simulated run. Real nodes have numbers, and no choice of notation. */
+  private get isRecorded(): boolean {
+    const { nodes = [], vocabularies } = (this.incoming ?? this.run.state).describe ?? {};
+    return !vocabularies?.length && nodes.every(({ name }) => /^\d/.test(name));
+  }
+
   private titled(describe: Describe): Describe {
     return { ...describe, title: this.title };
   }
@@ -82,7 +88,7 @@ export class ExternalRun {
         );
         return;
       case "layout":
-        return this.show(new Layout(s.arrays, s.figures, s.shape));
+        return this.show(new Layout(s.arrays, s.figures, s.shape, [], this.isRecorded));
       case "broken":
         return run.set({ broken: s.problem });
       case "searching":

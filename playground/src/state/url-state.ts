@@ -123,7 +123,8 @@ export class Address {
     });
     // The page to read and the Workbench can have the same URL, and then `hashchange` is not sent.
     window.addEventListener("popstate", () => {
-      if (location.hash === this.written && SCENARIO.test(this.written))
+      const isReadable = SCENARIO.test(this.written) || this.written.startsWith("#t=");
+      if (location.hash === this.written && isReadable)
         store.set({ reading: history.state !== EDITING });
     });
   }
@@ -398,7 +399,7 @@ export class Address {
     const { link, writing, unshareable } = this.store.state;
     if (writing && unshareable) throw new Error(unshareable);
     if (this.store.run.state.source === "file" && !link.startsWith("#t="))
-      throw new Error("the trace is too large; send the file instead");
+      throw new Error("the trace is too large; send the file, or abridge it with synod link");
     return link;
   }
 
