@@ -115,3 +115,12 @@ func TestClusterCommandsRedrawOnATerminal(t *testing.T) {
 		"--yes", endpoint))
 	requireTidyProgress(t, onTerminal(t, eraseLine, "member", "add", "4", endpoint))
 }
+
+func TestTraceEndsWithItsAccountOnATerminalAndWithItsLinkElsewhere(t *testing.T) {
+	dir := t.TempDir()
+	const event = `{"event":0,"at":1800000000000000,"node":"1","kind":"lead","ballot":"1.1.1"}`
+	testenv.WriteFile(t, filepath.Join(dir, "flight-0000000001.events"), []byte(event+"\n"))
+	args := []string{"trace", dir, "--out", filepath.Join(dir, "trace.jsonl")}
+	require.Regexp(t, `(?s)#t=.*What happened`, onTerminal(t, "", args...))
+	require.Regexp(t, `(?s)What happened.*\n#t=\S+\n$`, outputOf(t, "", args...))
+}

@@ -196,6 +196,8 @@ export class Diagram {
     const highlighted = new Set(pair);
     if (position > 0) highlighted.add(position - 1);
     const sent = selection?.is === "message" ? messageEvents(trace, selection.message).sent : -1;
+    // A line of an account, which is a note with a value, is drawn as its time and not repeated.
+    const isTimed = position > 0 && position <= trace.count && trace.valueId(position - 1) !== 0;
     const { visible } = this.run();
     const nodes = visible.map((index) => ({ name: describe.nodes[index]!.name, index }));
     const commonEvents = this.commonEvents();
@@ -210,7 +212,7 @@ export class Diagram {
       playhead,
       hover: this.hover,
       highlighted,
-      captioned: this.run().state.playing || this.compact() ? -1 : position - 1,
+      captioned: this.run().state.playing || this.compact() || isTimed ? -1 : position - 1,
       shownChecks: this.shownChecks(),
       namesChecks: !this.reading(),
       fading: this.fading(),

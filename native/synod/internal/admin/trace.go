@@ -43,9 +43,9 @@ func TraceCommand() *cobra.Command {
 		Use:   "trace [DIR...]",
 		Short: "Say what happened in the cluster, and save its recent events as a trace",
 		Long: `Merge the flight recorders of all nodes into one trace file and a link, which you can
-open in the web page. The command begins with an account of what happened, in plain sentences. The
-file and the link contain that account too. Even if the nodes' clocks differ, no message arrives in
-the trace before it was sent.
+open in the web page. The command prints an account of what happened, in plain sentences. The file
+and the link contain that account too. Even if the nodes' clocks differ, no message arrives in the
+trace before it was sent.
 
 The command gets the member list from the node at --endpoint, and fetches a recording from every
 node. For a node that is down, pass its data directory, or a directory with copies of its

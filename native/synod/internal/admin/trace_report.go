@@ -86,7 +86,6 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 
 // Print writes the report in human-readable form.
 func (r *TraceReport) Print(out io.Writer) {
-	cli.PrintAccount(out, r.Account)
 	if r.Events == 0 {
 		fmt.Fprintf(out, "%s: only heartbeats; use --last 0 to include older events\n\n", r.File)
 	} else {
@@ -94,6 +93,19 @@ func (r *TraceReport) Print(out io.Writer) {
 			r.Began.Format(time.DateTime+".000"))
 	}
 
+	// On a terminal, the long link would scroll the account out of sight. Elsewhere, the link stays
+	// the last line, where a script can find it.
+	if cli.IsTerminal(out) {
+		r.printSourcesAndLink(out)
+		fmt.Fprintln(out)
+		cli.PrintAccount(out, r.Account)
+	} else {
+		cli.PrintAccount(out, r.Account)
+		r.printSourcesAndLink(out)
+	}
+}
+
+func (r *TraceReport) printSourcesAndLink(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "node\tsource\tfrom\tto\tevents\tcommands\tinputs")
 	for _, n := range r.Nodes {
