@@ -197,7 +197,7 @@ function sourceOfRun(): Session | ExternalRun | undefined {
 
 /** Shows a trace, given as JSON lines or as a node's recording. */
 async function openTrace(events: string | Uint8Array, name: string): Promise<void> {
-  const { ExternalRun, accountOf, openingOf } = (await loadDeferred()).views;
+  const { ExternalRun, showAccount } = (await loadDeferred()).views;
   const next = new ExternalRun(store.newRun(), cores, "file", name);
   await next.begin([], 0);
   if (typeof events === "string") await next.core.feed(new TextEncoder().encode(events));
@@ -214,10 +214,7 @@ async function openTrace(events: string | Uint8Array, name: string): Promise<voi
   file = next;
   showRun(next.run);
   show("inspect");
-  const { trace } = next.run.state;
-  if (!accountOf(trace).length) return;
-  store.set({ reading: true, picture: undefined });
-  app.go(openingOf(trace));
+  showAccount(app);
 }
 
 async function openSharedTrace({ text, at }: Link): Promise<void> {

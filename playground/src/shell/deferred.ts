@@ -51,7 +51,6 @@ import { tracePage } from "./trace-page";
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
 export { newSheet } from "../editor/templates";
-export { accountOf, openingOf } from "../model/trace-account";
 export { comparison } from "../panels/compare";
 export { events } from "../panels/event-list";
 export { applyDraft } from "../panels/faults";
@@ -65,6 +64,7 @@ export { copyRunLink } from "./links";
 export { menu } from "./menu";
 export { isActing } from "./moves";
 export { saveLastMinute } from "./share";
+export { showAccount } from "./trace-page";
 
 export const strip = new Strip();
 

@@ -7,9 +7,17 @@ import type { App } from "../app";
 import type { ClusterApp } from "../live/cluster";
 import { extentOf, traceHeader } from "../live/trace-header";
 import { sensitiveNotice } from "../model/sensitive";
-import { type AccountLine, accountOf } from "../model/trace-account";
+import { type AccountLine, accountOf, openingOf } from "../model/trace-account";
 import { oncePerRun, revealPicture } from "./account";
 import { openWorkbench, scrollToTop } from "./reading";
+
+/** Shows the account of a trace that has just been opened, if it has one. */
+export function showAccount(app: App): void {
+  const { trace } = app.run.state;
+  if (!accountOf(trace).length) return;
+  app.store.set({ reading: true, picture: undefined });
+  app.go(openingOf(trace));
+}
 
 /** Renders the text that goes with a trace or the live cluster, in or outside the Workbench. */
 export function tracePage(app: ClusterApp): TemplateResult {
