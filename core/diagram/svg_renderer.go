@@ -112,9 +112,9 @@ func (sr *svgRenderer) selectRecordRange() {
 		sr.endRecord = n
 	}
 	sr.firstRecord = max(0, min(sr.options.From, sr.endRecord))
-	if sr.options.From == 0 && sr.options.To == 0 {
+	if sr.options.From == 0 && sr.options.To == 0 && n > most {
 		// If only a part fits, show the last incident and a little of what led to it.
-		sr.firstRecord = max(0, min(lastIncident(sr.traceLog)-most/8, n-most))
+		sr.firstRecord = max(0, lastIncident(sr.traceLog)-most/16)
 	}
 	sr.endRecord = min(sr.endRecord, sr.firstRecord+most)
 	sr.axisStart, sr.axisEnd = 0, sr.layout.Width

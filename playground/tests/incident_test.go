@@ -98,6 +98,19 @@ func TestMessagesWithoutARecordedEndDoNotStayInFlight(t *testing.T) {
 	require.Less(t, eval[int](p, `document.querySelectorAll("#nodes .message").length`), 5)
 }
 
+func TestLineOfAnAccountShowsTheEventsOfItsMoment(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const trace = `{"event":0,"at":0,"node":"1","kind":"lead","ballot":"1.1.1"}
+{"event":1,"at":5,"kind":"note","value":"account-incident","note":"10:09:24.0  Node 1 ends."}
+{"event":2,"at":5,"node":"1","kind":"crash"}
+{"event":3,"at":9,"node":"1","kind":"restart"}
+`
+	p := open(t, desktop, linkCommand(t, trace))
+	p.awaitLine("Node 1 ends.")
+	p.wait(element("#diagram") + `.dataset.position === "3"`)
+}
+
 func TestTraceWithOnlyAnAccountOpens(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
@@ -144,5 +157,6 @@ func TestLastMinuteOfALocalClusterSaysWhatHappened(t *testing.T) {
 	p.do(`HTMLAnchorElement.prototype.click = () => {}`)
 	p.press(".action-bar", "Save the last minute")
 	p.clickOn(toastButton("Show what happened"))
-	p.awaitLine("ode " + old)
+	p.awaitText(".key-moments", "ode "+old+", the leader,")
+	p.wait(currentLineJS)
 }

@@ -39,10 +39,18 @@ export function accountOf(trace: Trace): AccountLine[] {
   return lines;
 }
 
+/** Returns the position at which a line has come true. Its note precedes the events of its moment. */
+export function positionOf(trace: Trace, { event }: AccountLine): number {
+  let position = event + 1;
+  const isOfThisMoment = (i: number) => trace.at(i) === trace.at(event) && !isRemark(trace, i);
+  while (position < trace.count && isOfThisMoment(position)) position++;
+  return position;
+}
+
 /** A trace opens at its last incident, or else at its end. */
 export function openingOf(trace: Trace): number {
   const incidents = accountOf(trace).filter((line) => line.beginsIncident);
-  return (incidents.at(-1)?.event ?? trace.count - 1) + 1;
+  return incidents.length ? positionOf(trace, incidents.at(-1)!) : trace.count;
 }
 
 export function isAbridged(trace: Trace): boolean {

@@ -7,7 +7,8 @@ import type { App } from "../app";
 import type { ClusterApp } from "../live/cluster";
 import { extentOf, traceHeader } from "../live/trace-header";
 import { sensitiveNotice } from "../model/sensitive";
-import { type AccountLine, accountOf, openingOf } from "../model/trace-account";
+import { type AccountLine, accountOf, openingOf, positionOf } from "../model/trace-account";
+import { withCodeSpans } from "../panels/placeholder";
 import { oncePerRun, revealPicture } from "./account";
 import { openWorkbench, scrollToTop } from "./reading";
 
@@ -38,17 +39,18 @@ export function tracePage(app: ClusterApp): TemplateResult {
 }
 
 function accountList(app: App, account: AccountLine[]): TemplateResult {
-  const { position } = app.run.state;
+  const { trace, position } = app.run.state;
   const current = account.filter(({ event, clock }) => clock && event < position).at(-1);
   const show = (line: AccountLine): void => {
-    app.go(line.event + 1);
+    app.go(positionOf(trace, line));
     revealPicture();
   };
   const item = (line: AccountLine): TemplateResult => {
-    if (!line.clock) return html`<li class="remark">${line.text}</li>`;
+    const text = withCodeSpans(line.text);
+    if (!line.clock) return html`<li class="remark">${text}</li>`;
     return html`<li class=${line.beginsIncident ? "incident" : nothing}>
       <button title="Go to this moment" aria-current=${line === current ? "step" : nothing}
-        @click=${() => show(line)}><time>${line.clock}</time> <span>${line.text}</span></button>
+        @click=${() => show(line)}><time>${line.clock}</time> <span>${text}</span></button>
     </li>`;
   };
   return html`<section class="key-moments timed">

@@ -149,8 +149,12 @@ func (f *runFlags) showTrace(w io.Writer, s *scenarioInput) error {
 		out.Write(drawTrace(r, &diagram.SVG{Title: "A recorded run"}))
 	default:
 		cli.PrintAccount(out, flight.AccountOf(r.Log))
-		fmt.Fprintf(out, "%s is a trace of %d events at %d nodes. `synod run --svg` draws it.\n",
-			s.name, flight.CountEvents(r.Log), len(r.Log.Nodes))
+		if events := flight.CountEvents(r.Log); events > 0 {
+			fmt.Fprintf(out, "%s is a trace of %d events at %d nodes. `synod run --svg` draws it.\n",
+				s.name, events, len(r.Log.Nodes))
+		} else {
+			fmt.Fprintf(out, "%s is a trace without events to draw.\n", s.name)
+		}
 	}
 	return nil
 }
