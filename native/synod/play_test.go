@@ -309,7 +309,7 @@ func TestLastMinuteOfTheDemoClusterIncludesAKilledAndAFrozenNode(t *testing.T) {
 	require.Contains(t, m.Trace, `"node":"1","kind":"crash"`)
 	require.Contains(t, m.Trace, `"node":"2"`)
 	require.NotContains(t, m.Trace, `"node":"2","kind":"crash"`)
-	require.Contains(t, m.Trace, "account-incident")
+	require.Regexp(t, `"account-(line|incident)","note":"[^"]*[Nn]ode 1\b`, m.Trace)
 	require.Contains(t, outputOf(t, "", "run", m.Link), "What happened")
 }
 
