@@ -7,23 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/internal/engine/adminapi"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
@@ -215,29 +206,7 @@ func (f *traceFlags) fetchRecording(ctx context.Context, n uint8,
 // ReadFlightDir reads the recent events that a node's flight recorder has stored in a directory. It
 // does not modify the directory.
 func ReadFlightDir(dir string) (*flight.Recording, error) {
-	return ReadFlightFiles(dir, !isDirLocked(dir))
-}
-
-// ReadFlightFiles is like ReadFlightDir, for a caller that knows whether the node is dead.
-func ReadFlightFiles(dir string, isDead bool) (*flight.Recording, error) {
-	names, err := flight.List(dir)
-	if err != nil {
-		return nil, err
-	}
-	r := &flight.Recording{Dead: isDead}
-	for _, name := range names {
-		b, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a running node deletes old files
-			return nil, err
-		}
-		r.Add(name, b)
-	}
-	if r.Node() == 0 {
-		return nil, fmt.Errorf(
-			"%s has no flight recorder events: either it is not a data directory, or its node ran an older version, with --flight-mib 0, or on a full disk",
-			dir)
-	}
-	return r, nil
+	return remote.ReadFlightFiles(dir, !isDirLocked(dir))
 }
 
 // isDirLocked reports whether a running node has locked the directory.
@@ -262,35 +231,5 @@ func fetchFlightRecording(ctx context.Context, t *remote.Flags,
 		return nil, err
 	}
 	defer conn.Close()
-	return DownloadRecording(ctx, conn)
-}
-
-// DownloadRecording downloads the recording of the node at the other end of a connection.
-func DownloadRecording(ctx context.Context, conn *grpc.ClientConn) (*flight.Recording, error) {
-	read := func(name string, patience time.Duration) ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		back := new(wrapperspb.BytesValue)
-		err := conn.Invoke(ctx, adminapi.FlightMethod, &wrapperspb.BytesValue{Value: []byte(name)},
-			back, grpc.MaxCallRecvMsgSize(adminapi.MaxFlightFile))
-		return back.Value, err
-	}
-
-	names, err := read("", remote.RequestTimeout)
-	if status.Code(err) == codes.Unimplemented {
-		return nil, errors.New("it runs an older version, which has no flight recorder")
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	r := new(flight.Recording)
-	for name := range strings.FieldsSeq(string(names)) {
-		b, err := read(name, adminapi.FilePatience)
-		if err != nil && status.Code(err) != codes.NotFound { // old files may be deleted meanwhile
-			return nil, err
-		}
-		r.Add(name, b)
-	}
-	return r, nil
+	return remote.DownloadRecording(ctx, conn)
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/flight"
-	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
 // recordingTimeout is how long a node may take to send its recording, before its files are read.
@@ -63,7 +63,7 @@ func (c *localCluster) recordingOf(ctx context.Context, n *localNode) (*flight.R
 	}
 	// Testing the directory's lock instead could keep a restarting node from taking it.
 	isDead := c.nodePID(n) == 0
-	return admin.ReadFlightFiles(nodeDataDir(c.dir, n.id), isDead)
+	return remote.ReadFlightFiles(nodeDataDir(c.dir, n.id), isDead)
 }
 
 func (n *localNode) downloadRecording(ctx context.Context) (*flight.Recording, error) {
@@ -74,5 +74,5 @@ func (n *localNode) downloadRecording(ctx context.Context) (*flight.Recording, e
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, recordingTimeout)
 	defer cancel()
-	return admin.DownloadRecording(ctx, conn)
+	return remote.DownloadRecording(ctx, conn)
 }
