@@ -110,28 +110,28 @@ func Parse(lines []byte) *Stream {
 
 func (s *Stream) add(f *fields, offset int) {
 	e := Event{
-		At:        Time(f.at),
-		Ballot:    parseBallot(f.ballot),
-		Number:    uint32(f.event),
-		ID:        uint32(f.id),
-		Every:     uint32(f.every),
-		Kind:      kindsByName[string(f.kind)],
-		Peer:      parseNode(f.to),
-		IsPrepare: string(f.message) == "prepare",
-		IsBeat:    string(f.message) == "beat",
+		At:        Time(parseNumber(f.At)),
+		Ballot:    parseBallot(f.Ballot),
+		Number:    uint32(parseNumber(f.Event)),
+		ID:        uint32(parseNumber(f.ID)),
+		Every:     uint32(parseNumber(f.Every)),
+		Kind:      kindsByName[string(f.Kind)],
+		Peer:      parseNode(f.To),
+		IsPrepare: string(f.Message) == "prepare",
+		IsBeat:    string(f.Message) == "beat",
 		offset:    uint32(offset),
 	}
 
 	switch e.Kind {
 	case trace.Deliver:
-		e.Peer = parseNode(f.from)
+		e.Peer = parseNode(f.From)
 	case trace.Note, trace.Configure:
-		s.texts = append(s.texts, texts{string(f.note), string(f.value)})
+		s.texts = append(s.texts, texts{string(f.Note), string(f.Value)})
 		e.texts = uint32(len(s.texts))
 	}
 
 	if s.Node == 0 {
-		s.Node = parseNode(f.node)
+		s.Node = parseNode(f.Node)
 	}
 	s.Events = append(s.Events, e)
 }

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -31,7 +32,7 @@ func FuzzPlainParserAgreesWithPackageJSON(f *testing.F) {
 	f.Fuzz(func(t *testing.T, line []byte) {
 		var plain, general fields
 		if plain.parsePlain(line) {
-			require.True(t, general.parseAnyJSON(line))
+			require.NoError(t, json.Unmarshal(line, &general))
 			require.Equal(t, fmt.Sprint(general), fmt.Sprint(plain))
 		}
 	})

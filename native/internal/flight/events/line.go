@@ -4,29 +4,54 @@ import (
 	"bytes"
 	"encoding/json"
 	"strconv"
+	"unicode"
 	"unicode/utf8"
 )
 
 // maxTime is later than any real event, but early enough that differences do not overflow.
 const maxTime = 1 << 53
 
-// fields holds the fields of a line that this package reads. The slices may point into the line.
+// fields holds the fields of a line that this package reads.
 type fields struct {
-	at, event, id, every int64
+	At      scalar `json:"at"`
+	Event   scalar `json:"event"`
+	ID      scalar `json:"id"`
+	Every   scalar `json:"every"`
+	Node    scalar `json:"node"`
+	Kind    scalar `json:"kind"`
+	From    scalar `json:"from"`
+	To      scalar `json:"to"`
+	Message scalar `json:"message"`
+	Ballot  scalar `json:"ballot"`
+	Value   scalar `json:"value"`
+	Note    scalar `json:"note"`
+}
 
-	node, kind, from, to, message, ballot, value, note []byte
+// A scalar is the text of a string or a number. It may point into the line.
+type scalar []byte
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *scalar) UnmarshalJSON(raw []byte) error {
+	var text string
+	if json.Unmarshal(raw, &text) != nil {
+		text = string(raw)
+	}
+	*s = scalar(text)
+	return nil
 }
 
 // parseLine parses a line, and reports whether it is an event.
 func parseLine(line []byte) (f fields, ok bool) {
-	// Package json would take ten times as long for the half million lines of three recorders.
+	// Package json would take several times as long for the half million lines of three recorders.
 	if !f.parsePlain(line) {
-		f = fields{}
-		if !f.parseAnyJSON(line) {
+		var general fields // separate, so that f stays on the stack
+		if json.Unmarshal(line, &general) != nil {
 			return f, false
 		}
+		f = general
 	}
-	return f, len(f.kind) > 0 && f.at > 0 && f.at < maxTime
+	at := parseNumber(f.At)
+	return f, len(f.Kind) > 0 && at > 0 && at < maxTime
 }
 
 // parsePlain parses a line in the form that a node writes. It reports false for any other line, and
@@ -47,10 +72,9 @@ func (f *fields) parsePlain(line []byte) bool {
 		if !ok {
 			value, afterValue, ok = cutPlainNumber(afterKey[1:])
 		}
-		if !ok || len(afterValue) == 0 {
+		if !ok || len(afterValue) == 0 || !f.set(key, value) {
 			return false
 		}
-		f.set(key, value)
 
 		if afterValue[0] != ',' {
 			return string(afterValue) == "}"
@@ -84,48 +108,37 @@ func cutPlainNumber(b []byte) (digits, rest []byte, ok bool) {
 	return b[:n], b[n:], n == 1 || (n > 1 && b[0] != '0')
 }
 
-func (f *fields) parseAnyJSON(line []byte) bool {
-	var object map[string]json.RawMessage
-	if json.Unmarshal(line, &object) != nil {
-		return false
-	}
-	for key, raw := range object {
-		var text string
-		if json.Unmarshal(raw, &text) == nil {
-			raw = []byte(text)
-		}
-		f.set([]byte(key), raw)
-	}
-	return true
-}
-
-func (f *fields) set(key, value []byte) {
+// set stores a field. It reports false for a name that package json might match in another case.
+func (f *fields) set(key, value []byte) bool {
 	switch string(key) {
 	case "at":
-		f.at = parseNumber(value)
+		f.At = value
 	case "event":
-		f.event = parseNumber(value)
+		f.Event = value
 	case "id":
-		f.id = parseNumber(value)
+		f.ID = value
 	case "every":
-		f.every = parseNumber(value)
+		f.Every = value
 	case "node":
-		f.node = value
+		f.Node = value
 	case "kind":
-		f.kind = value
+		f.Kind = value
 	case "from":
-		f.from = value
+		f.From = value
 	case "to":
-		f.to = value
+		f.To = value
 	case "message":
-		f.message = value
+		f.Message = value
 	case "ballot":
-		f.ballot = value
+		f.Ballot = value
 	case "value":
-		f.value = value
+		f.Value = value
 	case "note":
-		f.note = value
+		f.Note = value
+	default:
+		return !bytes.ContainsFunc(key, unicode.IsUpper)
 	}
+	return true
 }
 
 // parseNumber parses a number, and drops its fraction. It returns 0 if the number is invalid.
