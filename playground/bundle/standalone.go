@@ -12,7 +12,8 @@ package main
 //	{{gzip NAME SUM}}   the same, as gzip in base64
 //
 // The template is one of those files, without a checksum, so that a page can save itself again.
-// Only the page's own script reads it, so the layout may change in any release.
+// Later releases open a saved page by reading the meta element named "fragment", which must stay
+// near the start of the head. The rest of the layout may change in any release.
 
 import (
 	"bytes"

@@ -1,5 +1,6 @@
 // Package webpage writes the playground and a link as one HTML file, which works without a network.
 // It fills in the template that playground/bundle/standalone.go describes, as the page itself does.
+// It also reads the link back from such a file.
 package webpage
 
 import (

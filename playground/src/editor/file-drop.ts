@@ -1,6 +1,7 @@
-// Opens scenario and trace files that the user drops on the page or picks in a file dialog.
+// Opens the scenarios, traces and saved pages that the user drops on the page or picks in a dialog.
 
 import type { App } from "../app";
+import { savedLink } from "../export/saved-page";
 
 /** A larger file would not fit into the memory of a tab. */
 const MAX_BYTES = 256 << 20;
@@ -64,22 +65,28 @@ export function chooseFile(app: App): void {
 export async function openFile(app: App, file: File): Promise<void> {
   try {
     if (file.size > MAX_BYTES) throw new Error("it is larger than 256 MB");
+    const saved = await savedLink(file);
+    if (saved) return await followLink(app, saved);
     const bytes = new Uint8Array(await file.arrayBuffer());
     if (isRecording(bytes)) return await app.openTrace(bytes, file.name);
     const text = textOf(bytes);
     if (text === undefined)
       throw new Error("it is not a text file; choose a scenario or a trace");
     if (isTrace(text)) return await app.openTrace(text, file.name);
-    if (fragmentIn(text)) {
-      location.hash = fragmentIn(text);
-      return;
-    }
+    if (fragmentIn(text)) return await followLink(app, fragmentIn(text));
     if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
     app.openText(text);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     app.session.toast(`${file.name} cannot be opened: ${reason}.`, 10_000);
   }
+}
+
+/** Opens the link that a file holds. */
+export async function followLink(app: App, fragment: string): Promise<void> {
+  // The address does not show a learner's moves or a large trace, so it may be this link already.
+  if (location.hash === fragment) await app.address.open();
+  else location.hash = fragment;
 }
 
 /**

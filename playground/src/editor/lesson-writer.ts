@@ -3,11 +3,13 @@
 
 import type { App } from "../app";
 import type { Chapter, Offers } from "../engine/abi";
+import { decode } from "../engine/link";
 import { fetchFile } from "../engine/site";
+import { savedLink } from "../export/saved-page";
 import { type ParsedLesson, type Path, type Place, place } from "../state/course";
 import { type Draft, Drafts } from "../state/drafts";
 import { type EditorView, edit, selectRange, show } from "./editor";
-import { textOf } from "./file-drop";
+import { followLink, textOf } from "./file-drop";
 import { copyOfPage } from "./lesson-copy";
 
 /** The text is checked once the teacher has stopped typing for this long. */
@@ -63,14 +65,16 @@ export class Writer {
   }
 
   async openFile(file: File): Promise<void> {
-    const refuse = (why: string) =>
-      this.app.session.toast(`${file.name} cannot be opened: ${why}.`, 10_000);
-    if (file.size > MAX_FILE_BYTES) return refuse("a lesson can have at most 64 KiB");
-    const bytes = await file.arrayBuffer().catch(() => undefined);
-    const text = bytes && textOf(new Uint8Array(bytes));
-    if (text === undefined) refuse("it is not UTF-8 or UTF-16 text; save it as plain UTF-8 text");
-    else if (!text.trim()) refuse("it is empty");
-    else this.open(text);
+    try {
+      const saved = await savedLink(file);
+      if (!saved) this.open(await lessonText(file));
+      else if (saved.startsWith("#l=")) this.open((await decode(saved.replace("l", "s"))).text);
+      // Any other saved page has no lesson to edit, so it opens as it would elsewhere.
+      else await followLink(this.app, saved);
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.app.session.toast(`${file.name} cannot be opened: ${reason}.`, 10_000);
+    }
   }
 
   showPane(pane: Pane): void {
@@ -140,6 +144,16 @@ export class Writer {
     const run = kind === "run" ? "" : (this.app.lessons.here?.page.run ?? "");
     return await this.app.session.core.offers(run + above, rest.split("```")[0]!);
   }
+}
+
+/** Returns the text of a Markdown file. Throws an Error with the reason if it cannot be edited. */
+async function lessonText(file: File): Promise<string> {
+  if (file.size > MAX_FILE_BYTES) throw new Error("a lesson can have at most 64 KiB");
+  const text = textOf(new Uint8Array(await file.arrayBuffer()));
+  if (text === undefined)
+    throw new Error("it is not UTF-8 or UTF-16 text; save it as plain UTF-8 text");
+  if (!text.trim()) throw new Error("it is empty");
+  return text;
 }
 
 function failure(error: Error): ParsedLesson {

@@ -41,7 +41,7 @@ export function scenario(app: EditorApp): TemplateResult {
       ${newButton(app)}
       <button
         class="act"
-        title="Open a scenario or a trace file"
+        title="Open a scenario, a trace or a saved page"
         @click=${() => chooseFile(app)}
       >
         Open

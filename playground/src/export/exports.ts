@@ -11,10 +11,11 @@ import { clusterStill, type Footage } from "./clip";
 import { frame, goTest, mermaid } from "./formats";
 import { clusterOnScreen, type Painting, savePNG, stacked } from "./png";
 import { saveClip } from "./save-clip";
+import { savedLink } from "./saved-page";
 import { saveWebPage } from "./web-page";
 
-// Play has a menu of its own, with these exports.
-export { clusterOnScreen, clusterStill, saveClip, savePNG, saveWebPage };
+// Play has a menu of its own, with these exports. It also opens saved pages.
+export { clusterOnScreen, clusterStill, saveClip, savedLink, savePNG, saveWebPage };
 
 /** A QR code with more characters is too fine for a phone's camera. */
 const MAX_QR_LENGTH = 1200;

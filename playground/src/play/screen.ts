@@ -16,6 +16,7 @@ import { toggleLink, toggleServer } from "./actions";
 import { instruction, problem } from "./brief";
 import { Controller } from "./controller";
 import { backToNow, controls, progress, rewindableHistory } from "./controls";
+import { listenDrops } from "./drop";
 import { ending } from "./ending";
 import { logTable, showingConflict } from "./log-table";
 import { menuButtons, messageMenu, serverMenu } from "./menus";
@@ -73,6 +74,7 @@ class Screen {
     const observer = new ResizeObserver(() => this.measure());
     for (const part of [".ring", ".past"]) observer.observe(this.part(part));
     document.addEventListener("keydown", (event) => this.onKey(event));
+    listenDrops(this.play);
     addEventListener("hashchange", () => {
       // Another address has another run, so it must not show the recorded frame.
       if (this.play.loading) location.reload();

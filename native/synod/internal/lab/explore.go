@@ -114,7 +114,7 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
   synod explore --actors my.synod
   synod explore --from 50 B-14
   synod explore --json my.synod | jq '.explorations[].counterexample'`,
-		Args: cli.OneArg("a file, a link, a library ID, or -"),
+		Args: oneScenarioInput,
 		RunE: func(c *cobra.Command, args []string) error {
 			f.startEventGiven = c.Flags().Changed("from")
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), args[0])

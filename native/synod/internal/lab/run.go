@@ -51,7 +51,7 @@ its account of what happened, and --svg draws it.`,
   synod run --svg K-15 > picture.svg
   synod run --trace K-15 | jq .kind
   synod run --protocol paxos my.synod`,
-		Args: cli.OneArg("a file, a link, a library ID, or -"),
+		Args: oneScenarioInput,
 		RunE: func(c *cobra.Command, args []string) error {
 			return f.run(c.OutOrStdout(), args[0])
 		},

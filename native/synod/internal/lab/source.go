@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/links"
 )
@@ -31,8 +32,11 @@ type scenarioInput struct {
 	view link.View // the run and the moment that this link selects
 }
 
-// loadScenarioInput loads a scenario or a trace. arg is a file, a link, a library ID, or `-` for
-// standard input.
+// oneScenarioInput checks that a command has one argument for loadScenarioInput.
+var oneScenarioInput = cli.OneArg("a file, a saved page, a link, a library ID, or -")
+
+// loadScenarioInput loads a scenario or a trace. arg is a file, which may be a saved page, or a
+// link, a library ID, or `-` for standard input.
 func loadScenarioInput(arg string) (scenarioInput, error) {
 	if arg == "-" {
 		return readScenarioInput("-", os.Stdin)
@@ -77,7 +81,22 @@ func scenarioInputFromLink(text string) (scenarioInput, error) {
 	return s, nil
 }
 
-// readScenarioInput reads a scenario, a trace, or a link to either from r.
+// scenarioInputFromSavedPage returns the content of the link in a saved page. head is the start of
+// the file. The error is webpage.ErrNotHTML for a file of another kind.
+func scenarioInputFromSavedPage(name string, head []byte) (scenarioInput, error) {
+	fragment, err := webpage.ReadFragment(head)
+	if err != nil {
+		return scenarioInput{}, fmt.Errorf("%s cannot be read: %w", name, err)
+	}
+	s, err := scenarioInputFromLink(fragment)
+	if err != nil {
+		return scenarioInput{}, fmt.Errorf("%s is a saved page, but %w", name, err)
+	}
+	s.name = name
+	return s, nil
+}
+
+// readScenarioInput reads a scenario, a trace, or a link or saved page with either from r.
 func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxScenarioInputBytes+1))
 	if err == nil && links.IsTrace(string(b)) {
@@ -89,15 +108,18 @@ func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 		return scenarioInput{name: name, text: text, isTrace: true}, err
 	}
 
-	if err == nil && strings.HasPrefix(string(b), "<!doctype html>") {
-		err = fmt.Errorf(
-			"%s is a web page; open it in a browser, and choose Share and then Save the scenario", name)
-	}
-	if err == nil && len(b) > maxScenarioInputBytes {
-		err = errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
-	}
 	if err != nil {
 		return scenarioInput{}, err
+	}
+
+	if s, err := scenarioInputFromSavedPage(name, b); !errors.Is(err, webpage.ErrNotHTML) {
+		// The rest is not needed, but a command that writes it into a pipe must be able to finish.
+		_, _ = io.CopyN(io.Discard, r, maxTraceBytes)
+		return s, err
+	}
+	if len(b) > maxScenarioInputBytes {
+		return scenarioInput{},
+			errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
 	}
 
 	text, err := scenario.Decode(string(b))

@@ -21,7 +21,7 @@ func FmtCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "fmt FILE|LINK|ID|-",
 		Short: "Print a scenario in canonical form",
-		Args:  cli.OneArg("a file, a link, a library ID, or -"),
+		Args:  oneScenarioInput,
 		RunE: func(c *cobra.Command, args []string) error {
 			s, err := loadScenarioInput(args[0])
 			if err != nil {
@@ -39,6 +39,12 @@ func FmtCommand() *cobra.Command {
 				return nil
 			}
 
+			// The scenario's text must not replace a saved page or a file with a link.
+			if s.link != "" {
+				return cli.BadInputf(
+					"-w rewrites a scenario file, but %q is a link or a saved page; leave out -w to print its scenario",
+					args[0])
+			}
 			if s.name != args[0] || s.name == "-" {
 				return cli.BadInputf("-w rewrites a file, but %q is not a file", args[0])
 			}
@@ -93,7 +99,8 @@ The text is in the fragment after the #, which browsers never send to a server. 
 a checksum (c=…), so a damaged or truncated link is rejected instead of opening a different run.
 
 With --html, print one file that holds the playground and opens the scenario, without a network.
-The argument can also be a lesson. If you give none, the file opens the start page.
+The argument can also be a lesson. If you give none, the file opens the start page. Every command
+that takes a link also takes such a saved page.
 
 The argument can also be a trace. If it has more than 256 KiB of events, it is abridged, but keeps
 its whole account. The command tells you if the result holds addresses, paths, keys or values.`,
@@ -102,7 +109,7 @@ its whole account. The command tells you if the result holds addresses, paths, k
 			if asHTML && len(args) == 0 {
 				return nil
 			}
-			return cli.OneArg("a file, a link, a library ID, or -")(c, args)
+			return oneScenarioInput(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := cmp.Or(cli.CheckURL("--public-url", publicURL),
@@ -167,8 +174,8 @@ func shareLinkFragment(arg string) (string, error) {
 func ShowCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show LINK|FILE|ID|-",
-		Short: "Print the text of a scenario from a link, a file or the library",
-		Args:  cli.OneArg("a link, a file, a library ID, or -"),
+		Short: "Print the text of a scenario from a link, a saved page, a file or the library",
+		Args:  oneScenarioInput,
 		RunE: func(c *cobra.Command, args []string) error {
 			s, err := loadScenarioInput(args[0])
 			if err != nil {

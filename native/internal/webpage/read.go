@@ -1,0 +1,88 @@
+package webpage
+
+// The page reads saved files in src/export/saved-page.ts. Both readers are tested with this
+// package's test data.
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"regexp"
+	"strings"
+
+	"golang.org/x/net/html"
+	"golang.org/x/net/html/atom"
+	"golang.org/x/text/encoding/unicode"
+)
+
+// Errors that ReadFragment returns.
+var (
+	ErrNotHTML  = errors.New("the file is not a web page")
+	ErrNotSaved = errors.New(
+		"it is a web page without a saved run; use a file from `synod link --html` or from Save as a web page")
+	ErrStartPage = errors.New("it holds only the playground's start page, and no run")
+)
+
+// htmlStartPattern matches a text that begins with a tag, after any comments. A link in angle
+// brackets is no tag.
+var htmlStartPattern = regexp.MustCompile(
+	`(?i)^(\s|<!--(?s:[^-]|-[^-]|--+[^->])*--+>|<\?[^>]*>)*<(!doctype|[a-z][a-z0-9]*)[\s/>]`)
+
+// ReadFragment returns the fragment of the link in a file that [Page.HTML] or the page has saved,
+// in this or an earlier release. It looks only at the document's head, so file may be cut short.
+func ReadFragment(file []byte) (string, error) {
+	text := decode(file)
+	if !htmlStartPattern.Match(text) {
+		return "", ErrNotHTML
+	}
+
+	content, found := fragmentAttribute(bytes.NewReader(text))
+	// An editor or a mail program may have wrapped the long line.
+	fragment := strings.Join(strings.Fields(content), "")
+	switch {
+	case found && fragment == "":
+		return "", ErrStartPage
+	case !strings.HasPrefix(fragment, "#"):
+		return "", ErrNotSaved
+	}
+	return fragment, nil
+}
+
+// decode converts UTF-16, which PowerShell writes when it redirects output, to UTF-8. It rejects no
+// byte, because only a file's ASCII characters matter.
+func decode(file []byte) []byte {
+	encoding := unicode.UTF8BOM
+	switch {
+	case len(file) < 2:
+	case file[0] == 0xfe || file[0] == 0:
+		encoding = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
+	case file[0] == 0xff || file[1] == 0:
+		encoding = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
+	}
+	text, _ := encoding.NewDecoder().Bytes(file) // these decoders replace invalid bytes
+	return text
+}
+
+// fragmentAttribute returns the content of the first meta element named "fragment" before the body.
+func fragmentAttribute(document io.Reader) (content string, found bool) {
+	tokens := html.NewTokenizer(document)
+	for tokens.Next() != html.ErrorToken {
+		token := tokens.Token()
+		if token.DataAtom == atom.Body {
+			break
+		}
+		if name, _ := attribute(&token, "name"); token.DataAtom == atom.Meta && name == "fragment" {
+			return attribute(&token, "content")
+		}
+	}
+	return "", false
+}
+
+func attribute(tag *html.Token, name string) (value string, found bool) {
+	for _, a := range tag.Attr {
+		if a.Key == name {
+			return a.Val, true
+		}
+	}
+	return "", false
+}

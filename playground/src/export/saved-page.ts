@@ -1,0 +1,85 @@
+// Reads the link back from a page that was saved as one file. The file is only searched as text, so
+// none of its scripts run. The command does the same in native/internal/webpage/read.go, and both
+// are tested with that package's test data.
+
+import { withChecksum } from "../engine/link";
+
+/** The link is in the file's first lines, and has at most 512 KiB, or twice that in UTF-16. */
+const HEAD_BYTES = 2 << 20;
+/**
+ * Matches the next comment, or the next tag with its name and attributes. The page's security
+ * policy forbids the browser's own parser.
+ */
+const MARKUP = /<!--.*?(?:-->|$)|<\?[^>]*>?|<(!doctype|[a-z][a-z\d]*)(?=[\s/>])([^>]*)(>?)/gis;
+const ATTRIBUTE = /([^\s=/]+)(?:\s*=\s*(?:"([^"]*)"|'([^']*)'|(\S*)))?/g;
+/** The elements whose content is text, even if it looks like a tag. */
+const RAW_TEXT = /^(script|style|title|textarea|noscript|iframe|noembed|noframes|xmp)$/;
+const FULL_LINK = /^#[slt]=/;
+
+/**
+ * Returns the fragment of the link in a saved page, or undefined if the file is not HTML. Throws an
+ * Error with the reason for any other HTML file.
+ */
+export async function savedLink(file: Blob): Promise<string | undefined> {
+  const text = decode(new Uint8Array(await file.slice(0, HEAD_BYTES).arrayBuffer()));
+  if (!isHTML(text)) return undefined;
+
+  // An editor or a mail program may have wrapped the long line.
+  const fragment = fragmentAttribute(text)?.replace(/\s/g, "");
+  if (fragment === "") throw new Error("it holds only the playground's start page, and no run");
+  if (!fragment?.startsWith("#"))
+    throw new Error("it is a web page without a saved run; choose one from “Save as a web page”");
+  // The page would replace the current run before it found out that the link is damaged.
+  if (FULL_LINK.test(fragment) && !hasValidChecksum(fragment))
+    throw new Error("the run in it is damaged; ask for the file again");
+  return fragment;
+}
+
+/** Decodes a file without rejecting any byte, because only its ASCII characters matter. */
+function decode(bytes: Uint8Array): string {
+  const [first, second] = bytes;
+  if (first === 0xfe || first === 0) return new TextDecoder("utf-16be").decode(bytes);
+  if (first === 0xff || second === 0) return new TextDecoder("utf-16le").decode(bytes);
+  return new TextDecoder().decode(bytes);
+}
+
+/** Whether a text begins with a tag, after any comments. A link in angle brackets is no tag. */
+function isHTML(text: string): boolean {
+  let end = 0;
+  for (const match of text.matchAll(MARKUP)) {
+    if (text.slice(end, match.index).trim()) return false;
+    if (match[1]) return true;
+    end = match.index + match[0].length;
+  }
+  return false;
+}
+
+/** Returns the content of the first `meta` element named "fragment" before the body. */
+function fragmentAttribute(text: string): string | undefined {
+  const markup = new RegExp(MARKUP);
+  for (let match = markup.exec(text); match; match = markup.exec(text)) {
+    const [, spelling = "", attributes = "", closed] = match;
+    const tag = spelling.toLowerCase();
+    if (tag === "body") break;
+    if (tag === "meta" && closed && attribute(attributes, "name") === "fragment")
+      return attribute(attributes, "content")?.replace(/&(amp|#0*38|#x0*26);/gi, "&");
+    if (RAW_TEXT.test(tag)) {
+      const endTag = new RegExp(`</${tag}|$`, "gi");
+      endTag.lastIndex = markup.lastIndex;
+      markup.lastIndex = endTag.exec(text)!.index;
+    }
+  }
+  return undefined;
+}
+
+function attribute(attributes: string, wanted: string): string | undefined {
+  for (const [, name, double, single, bare] of attributes.matchAll(ATTRIBUTE))
+    if (name!.toLowerCase() === wanted) return double ?? single ?? bare ?? "";
+  return undefined;
+}
+
+function hasValidChecksum(fragment: string): boolean {
+  // The checksum of a lesson or a trace is computed as if it were a scenario.
+  const link = fragment.replace(FULL_LINK, "#s=");
+  return withChecksum(link.replace(/&c=\w*$/, "")) === link;
+}
