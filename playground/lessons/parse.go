@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/synodlab/synod/core/scenario"
 )
@@ -88,7 +89,7 @@ func parseLesson(text string, inCourse bool) *parsedLesson {
 	}
 
 	title, about, _ := strings.Cut(strings.TrimSpace(scenarioScript(sections[0]).text()), "\n")
-	d.title = strings.TrimPrefix(title, "# ")
+	d.title, _ = headingText(title, "#")
 	d.description = joinLines(about)
 
 	for _, section := range sections[1:] {
@@ -102,7 +103,7 @@ func splitAtPageHeadings(text string) [][]sourceLine {
 	sections := [][]sourceLine{nil}
 	for i, text := range strings.Split(text, "\n") {
 		text = strings.TrimRight(text, " \t")
-		if strings.HasPrefix(text, "## ") {
+		if _, isHeading := headingText(text, "##"); isHeading {
 			sections = append(sections, nil)
 		}
 		last := &sections[len(sections)-1]
@@ -111,9 +112,20 @@ func splitAtPageHeadings(text string) [][]sourceLine {
 	return sections
 }
 
+// headingText returns the text after a heading's marker, or the whole line if it is no such heading.
+// Any white space may follow the marker, because some keyboards easily type a no-break space there.
+func headingText(line, marker string) (text string, isHeading bool) {
+	rest, marked := strings.CutPrefix(line, marker)
+	text = strings.TrimLeftFunc(rest, unicode.IsSpace)
+	if !marked || text == rest || text == "" {
+		return line, false
+	}
+	return text, true
+}
+
 func (pl *parsedLesson) parsePage(lines []sourceLine) {
 	p := &pageSource{headingLine: lines[0].number, lineByField: map[string]int{}}
-	p.Title = joinLines(strings.TrimPrefix(lines[0].text, "## "))
+	p.Title = joinLines(strings.TrimPrefix(lines[0].text, "##"))
 	p.Name = cmp.Or(slugFromTitle(p.Title), "page-"+strconv.Itoa(len(pl.pages)+1))
 
 	earlier := len(pl.errors)

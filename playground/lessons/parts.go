@@ -24,7 +24,7 @@ func (pl *parsedLesson) recordUniqueFieldLine(p *pageSource, part string, number
 }
 
 func (pl *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body scenarioScript) {
-	switch kind := strings.Trim(opening.text, "` \t"); kind {
+	switch kind := strings.TrimSpace(strings.Trim(strings.TrimSpace(opening.text), "`")); kind {
 	case "run":
 		pl.recordUniqueFieldLine(p, "run", opening.number)
 		p.mainScript = body

@@ -135,7 +135,7 @@ function draftList(writer: Writer): TemplateResult {
 }
 
 function titleOf(text: string): string {
-  return /^##? (.{1,80})/m.exec(text)?.[1] ?? "Untitled lesson";
+  return /^##?[^\S\n]+(.{1,80})/m.exec(text)?.[1] ?? "Untitled lesson";
 }
 
 function chooseFile(writer: Writer): void {

@@ -126,7 +126,7 @@ export class Writer {
   private pageAtCursor(): number {
     const { doc, selection } = this.view!.state;
     const above = doc.sliceString(0, doc.lineAt(selection.main.head).to);
-    return (above.match(/^## /gm)?.length ?? 1) - 1;
+    return (above.match(/^##[^\S\n]/gm)?.length ?? 1) - 1;
   }
 
   private followCursor(): void {

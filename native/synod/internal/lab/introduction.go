@@ -36,7 +36,8 @@ func (r *report) printIntroduction(w io.Writer) {
 	fmt.Fprintln(w)
 
 	// A scenario that only searches has no story.
-	if len(r.story.events)+len(r.story.ending) == 0 {
+	sentences := slices.Concat(r.story.events, r.story.ending, r.story.violations)
+	if len(sentences) == 0 {
 		return
 	}
 
@@ -49,7 +50,7 @@ func (r *report) printIntroduction(w io.Writer) {
 	}
 
 	fmt.Fprintln(w, heading+":")
-	for _, sentence := range slices.Concat(r.story.events, r.story.ending) {
+	for _, sentence := range sentences {
 		printParagraph(w, "  ", sentence)
 	}
 	fmt.Fprintln(w)

@@ -149,6 +149,10 @@ func (s *scenarioInput) parse() (*scenario.File, error) {
 			s.name)
 	}
 	f, err := scenario.Parse(s.name, s.text, scenario.Known())
+	if err != nil && pageWithRunPattern.MatchString(s.text) {
+		return nil, cli.BadInputf(
+			"%s is a lesson, not a scenario; check and save it with `synod link --html`", s.name)
+	}
 	if err != nil {
 		return nil, cli.BadInput(err)
 	}

@@ -21,8 +21,9 @@ const (
 
 // story describes a finished run in plain sentences.
 type story struct {
-	events []string // the main events, in order
-	ending []string // the state at the end, and the violated properties
+	events     []string // the main events, in order
+	ending     []string // the state at the end
+	violations []string // a sentence for each violated property
 	// conditions marks each node as "stopped", "paused" or "unanswered", or is empty for it.
 	conditions []string
 }
@@ -54,7 +55,8 @@ func storyOf(r *scenario.Run) story {
 
 	for _, c := range r.Judge.Results(nil) {
 		if c.Status == check.Breaks {
-			s.ending = append(s.ending, fmt.Sprintf("The run violates %s: %s.", c.Name, c.Detail))
+			s.violations = append(s.violations,
+				fmt.Sprintf("The run violates %s: %s.", c.Name, c.Detail))
 		}
 	}
 

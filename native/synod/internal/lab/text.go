@@ -98,9 +98,12 @@ func LinkCommand() *cobra.Command {
 The text is in the fragment after the #, which browsers never send to a server. The link ends in
 a checksum (c=…), so a damaged or truncated link is rejected instead of opening a different run.
 
+The argument can also be the Markdown file of a lesson. The command then reports the same errors
+and warnings as the lesson editor, and refuses a lesson that has an error.
+
 With --html, print one file that holds the playground and opens the scenario, without a network.
-The argument can also be a lesson. If you give none, the file opens the start page. Every command
-that takes a link also takes such a saved page.
+If you give no argument, the file opens the start page. Every command that takes a link also takes
+such a saved page.
 
 The argument can also be a trace. If it has more than 256 KiB of events, it is abridged, but keeps
 its whole account. The command tells you if the result holds addresses, paths, keys or values.`,
@@ -154,7 +157,7 @@ its whole account. The command tells you if the result holds addresses, paths, k
 // the path.
 const maxCloudflareURLBytes = 16_000
 
-// shareLinkFragment returns the URL fragment of a link to a scenario or a trace.
+// shareLinkFragment returns the URL fragment of a link to a scenario, a trace or a lesson.
 func shareLinkFragment(arg string) (string, error) {
 	s, err := loadScenarioInput(arg)
 	if err != nil {
@@ -162,6 +165,10 @@ func shareLinkFragment(arg string) (string, error) {
 	}
 	if s.isTrace {
 		return s.traceURLFragment()
+	}
+	if s.isLessonText() {
+		_, err := s.readLesson()
+		return lessonFragment(link.Link{Text: s.text}), err
 	}
 	f, err := s.parse()
 	if err != nil {

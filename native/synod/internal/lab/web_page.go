@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/synodlab/synod/core/diagram"
@@ -48,10 +47,13 @@ func webPageOf(args []string) (*webpage.Page, error) {
 	if s.isTrace {
 		return traceWebPage(&s)
 	}
-	if runBlockPattern.MatchString(s.text) {
+	if s.isLessonText() {
 		return lessonFileWebPage(&s)
 	}
 	if lesson, found := linkedLesson(&s); found {
+		if err := lesson.warnOfProblems(s.name); err != nil {
+			return nil, err
+		}
 		return lesson.webPage()
 	}
 	return scenarioWebPage(&s)
@@ -105,7 +107,8 @@ func addMomentOfPlay(page *webpage.Page, r *scenario.Run, view link.View) {
 	})
 }
 
-// addAccount describes a run as `synod run` does, and draws it.
+// addAccount lists a run's main events and violations, and draws it. The page's own preview says
+// more, but a second copy of its account would come to disagree with the first.
 func addAccount(page *webpage.Page, r *scenario.Run, view link.View) {
 	protocol := &r.Scenario.Header.Protocol
 	if view.HasControl {
@@ -114,15 +117,8 @@ func addAccount(page *webpage.Page, r *scenario.Run, view link.View) {
 	story := storyOf(r)
 	page.Steps = story.events
 	page.Explanation = append(page.Explanation,
-		strings.Join(story.ending, " "), protocolParagraph(protocol))
+		strings.Join(story.violations, " "), protocolParagraph(protocol))
 
-	// The reader has no command with which to look up the options.
-	for _, option := range r.Protocol.Options {
-		isSet := func(o scenario.Option) bool { return o.Key == option.Name }
-		if slices.ContainsFunc(protocol.Options, isSet) {
-			page.Explanation = append(page.Explanation, "Option "+option.Name+": "+option.Doc+".")
-		}
-	}
 	if len(r.Searches()) > 0 {
 		page.Explanation = append(page.Explanation,
 			"In a browser, this page searches for a run that fails, and shows the answer.")

@@ -17,8 +17,6 @@ import (
 var (
 	// lessonLinkPattern matches the start of a teacher's link, which mail may have escaped.
 	lessonLinkPattern = regexp.MustCompile(`(^\s*|#|%23|/r/)l(=|%3[Dd])`)
-	// runBlockPattern matches a heading and a block with a run, which every lesson has.
-	runBlockPattern = regexp.MustCompile("(?ms)^##.*^```+ *run\\b")
 	// markedSpanPattern matches a term between asterisks, or code between backticks.
 	markedSpanPattern = regexp.MustCompile("\\*+([^*\\s](?:[^*]*[^*\\s])?)\\*+|`([^`]+)`")
 )
@@ -26,6 +24,7 @@ var (
 // lessonLink is a link to one page of a lesson.
 type lessonLink struct {
 	fragment string
+	text     string // the Markdown, unless the lesson is part of the course
 	path     lessons.Path
 	index    int
 }
@@ -39,14 +38,15 @@ func linkedLesson(s *scenarioInput) (lessonLink, bool) {
 	// A lesson is encoded like a scenario.
 	if l, err := link.Parse(lessonLinkPattern.ReplaceAllString(s.link, "#s$2")); err == nil {
 		path, err := lessons.Parse(l.Text)
-		return lessonLink{lessonFragment(l), path, l.View.Case}, err == nil && l.Text != s.text
+		lesson := lessonLink{lessonFragment(l), l.Text, path, l.View.Case}
+		return lesson, err == nil && l.Text != s.text
 	}
 
 	course, _ := lessons.All() // a link to the course could not have been read without it
 	for _, path := range course {
 		for i, page := range path.Pages {
 			if page.Run == s.text {
-				return lessonLink{"#" + path.Name + "." + page.Name, path, i}, true
+				return lessonLink{"#" + path.Name + "." + page.Name, "", path, i}, true
 			}
 		}
 	}
@@ -57,11 +57,22 @@ func lessonFragment(l link.Link) string { return "#l" + strings.TrimPrefix(l.Str
 
 // lessonFileWebPage returns the page for the Markdown of a lesson.
 func lessonFileWebPage(s *scenarioInput) (*webpage.Page, error) {
-	path, err := lessons.Parse(s.text)
+	path, err := s.readLesson()
 	if err != nil {
-		return nil, cli.BadInputf("the lesson %s has errors: %v", s.name, err)
+		return nil, err
 	}
-	return lessonLink{lessonFragment(link.Link{Text: s.text}), path, 0}.webPage()
+	return lessonLink{lessonFragment(link.Link{Text: s.text}), s.text, path, 0}.webPage()
+}
+
+// warnOfProblems prints the editor's errors and warnings about a lesson that has been sent already.
+// They are only warnings here, because the page opens such a link too.
+func (l lessonLink) warnOfProblems(name string) error {
+	if l.text == "" {
+		return nil
+	}
+	checked, err := checkLesson(name, l.text)
+	printWarnings(append(checked.errors, checked.warnings...))
+	return err
 }
 
 func (l lessonLink) webPage() (*webpage.Page, error) {

@@ -66,3 +66,13 @@ func TestWebPageOfASearchHoldsNoVerdict(t *testing.T) {
 	require.Contains(t, strings.Join(page.Explanation, " "), "this page searches")
 	require.Empty(t, page.Diagram)
 }
+
+func TestWebPageNamesAViolationButGivesNoAdviceToAuthors(t *testing.T) {
+	for id, want := range map[string]string{"B-14": "The run violates", "M-02": "", "X-19": ""} {
+		page, err := webPageOf([]string{id})
+		require.NoError(t, err)
+		preview := strings.Join(page.Explanation, " ")
+		require.Contains(t, preview, want, id)
+		require.NotRegexp(t, "has no reply|add a line|Option ", preview, id)
+	}
+}
