@@ -23,6 +23,11 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 		other, by := j.repliedHistory.findDivergence(t, r.State)
 		j.addViolation(propLinearizable, i, other,
 			"no order explains what ", by, " and ", r.Node, " were shown")
+		// Links hold the hash of the trace, which includes that sentence. So only the result can
+		// have a better one for two replies to the same client.
+		if v := &j.verdicts[propLinearizable]; by == r.Node && v.violations == 1 {
+			v.detail = j.formatResultDetail("no order explains two replies that ", by, " received")
+		}
 		return
 	}
 

@@ -70,3 +70,38 @@ func TestLibraryCommandRejectsAnUnknownSourceDocumentAndListsValidOnes(t *testin
 		require.Equal(t, 1, strings.Count(string(output), name), name)
 	}
 }
+
+func TestLibraryRowStatesNoOutcomeBesideItsTitle(t *testing.T) {
+	require.Regexp(t, `(?m)^X-05 +cross +paxos +Paxos stays safe`, outputOf(t, "", "library"))
+}
+
+func TestWordsSearchTheLibrary(t *testing.T) {
+	t.Parallel()
+	require.Equal(t, "L-08", listedIDs(t, "Livelock")[0])
+	require.Equal(t, "K-15", listedIDs(t, "k15")[0])
+	require.Equal(t, []string{"M-27", "M-28", "K-10"}, listedIDs(t, "split", "brain")[:3])
+	require.Equal(t, "K-10", listedIDs(t, "--document", "karp", "split brain")[0])
+
+	out, log, code := run(t, "library", "--json", "livelock", "zebra")
+	require.Equal(t, 1, code)
+	require.JSONEq(t, "[]", out)
+	require.Contains(t, log, "no scenario matches")
+}
+
+func TestSourcesNameForAProtocolFindsItsScenarios(t *testing.T) {
+	t.Parallel()
+	for name, protocol := range map[string]string{
+		"SingleServer":  "single-server",
+		"RetransAccept": "retrans-accept",
+		"WaitForLearn":  "wait-for-learn",
+	} {
+		var want []string
+		for _, e := range library.All() {
+			if strings.Contains(e.Text, "\nprotocol "+protocol) {
+				want = append(want, e.ID)
+			}
+		}
+		require.NotEmpty(t, want, name)
+		require.Subset(t, listedIDs(t, name), want, name)
+	}
+}

@@ -40,3 +40,19 @@ func TestShowAndRunAcceptEveryURLThatTheLinkCommandPrints(t *testing.T) {
 	_, log, _ := run(t, "explore", file)
 	require.Contains(t, log, "not a scenario")
 }
+
+func TestOnlyALinkThatAShellHasCutGetsTheAdviceToQuoteIt(t *testing.T) {
+	t.Parallel()
+	for _, source := range []string{"K-15", lessonTemplateFile} {
+		whole := strings.TrimSpace(outputOf(t, "", "link", "--public-url", "http://a.test/", source))
+		cut, _, _ := strings.Cut(whole, "&")
+		_, log, _ := run(t, "run", cut)
+		require.Contains(t, log, "in quotes")
+
+		for _, damaged := range []string{scenarioFile(t, cut), whole[:len(whole)-1]} {
+			_, log, _ = run(t, "run", damaged)
+			require.Contains(t, log, "damaged")
+			require.NotContains(t, log, "quotes")
+		}
+	}
+}

@@ -40,9 +40,10 @@ cluster. To get started:
   synod play               run a real cluster on this machine, with a web page to watch it
   synod init HOST...       prepare a cluster with TLS, and print the commands that start it;
                            for three nodes on this machine, give localhost three times`,
-		Version:       version.Get().String(),
-		SilenceUsage:  true,
-		SilenceErrors: true,
+		Version:            version.Get().String(),
+		SilenceUsage:       true,
+		SilenceErrors:      true,
+		DisableSuggestions: true, // commandSuggestions makes them
 	}
 	root.SetVersionTemplate("synod {{.Version}}\n")
 	root.CompletionOptions.HiddenDefaultCmd = true
@@ -76,30 +77,6 @@ cluster. To get started:
 		return pflag.NormalizedName(name)
 	})
 	return root
-}
-
-// synonyms lists, for some commands, the words that other programs use for the same task. They only
-// lead to a suggestion.
-var synonyms = map[string][]string{
-	"synod backup":        {"snapshot", "save", "dump"},
-	"synod del":           {"delete", "remove", "rm"},
-	"synod disk verify":   {"check"},
-	"synod get":           {"read", "list", "ls"},
-	"synod member lead":   {"move-leader", "transfer"},
-	"synod member list":   {"ls", "status"},
-	"synod member remove": {"delete", "del", "rm"},
-	"synod play":          {"start", "demo"},
-	"synod put":           {"set", "write"},
-	"synod serve":         {"start", "daemon"},
-	"synod status":        {"health", "info"},
-}
-
-// addSynonyms makes c and the commands below it the suggestions for their synonyms.
-func addSynonyms(c *cobra.Command) {
-	c.SuggestFor = append(c.SuggestFor, synonyms[c.CommandPath()]...)
-	for _, below := range c.Commands() {
-		addSynonyms(below)
-	}
 }
 
 // addGroup adds commands that the help lists together under a heading.
@@ -176,7 +153,7 @@ func main() {
 		code = e.Code
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintln(os.Stderr, "synod: "+text+scenarioErrorHint(err))
+		fmt.Fprintln(os.Stderr, "synod: "+text+scenarioErrorHint(err)+commandSuggestions(root, err))
 	}
 	os.Exit(code)
 }

@@ -128,6 +128,22 @@ func TestScenarioReportShowsMeasuredValuesAndSkippedSteps(t *testing.T) {
 	}
 }
 
+func TestControlsSkippedStepsAreListedOnlyInJSONOrOnFailure(t *testing.T) {
+	t.Parallel()
+	require.NotContains(t, outputOf(t, "", "run", "E-10"), "skipped")
+	require.Contains(t, outputOf(t, "", "run", "--json", "E-10"), "has no message")
+
+	failing := strings.Replace(outputOf(t, "", "show", "E-10"), "same-state", "different-state", 1)
+	require.Contains(t, outputOf(t, "", "run", scenarioFile(t, failing)), "line 15 skipped")
+}
+
+func TestClientWithTwoConflictingRepliesIsNamedOnce(t *testing.T) {
+	t.Parallel()
+	out := outputOf(t, "", "run", "E-10")
+	require.Contains(t, out, "no order explains two replies that u2 received")
+	require.Contains(t, out, "trace e37d2eead0fe8139", "links of earlier releases hold this hash")
+}
+
 func TestScenarioRunWithAnotherProtocolReportsSkippedSteps(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "run", "--protocol", "multi-paxos", scenarioFile(t, unsafeScenario))

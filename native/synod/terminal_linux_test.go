@@ -83,6 +83,22 @@ func TestLibraryIsGroupedByTopicOnATerminal(t *testing.T) {
 	require.Equal(t, outputOf(t, "", "library", "--json"), onTerminal(t, "", "library", "--json"))
 }
 
+func TestLinkIsACompleteAddressOnlyOnATerminal(t *testing.T) {
+	t.Parallel()
+	fragment := outputOf(t, "", "link", "B-14")
+	require.True(t, strings.HasPrefix(fragment, "#s=1."), fragment)
+
+	play, _, err := rootCommand().Find([]string{"play"})
+	require.NoError(t, err)
+	address := "http://127.0.0.1:" + play.Flag("base-port").DefValue + "/"
+	advice, found := strings.CutPrefix(onTerminal(t, "", "link", "B-14"), address+fragment)
+	require.True(t, found, advice)
+	require.Contains(t, advice, "only on this computer")
+
+	const site = "https://example.org/"
+	require.Equal(t, site+fragment, onTerminal(t, "", "link", "--public-url", site, "B-14"))
+}
+
 func TestSearchAndFuzzerShowProgressOnATerminal(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()

@@ -97,7 +97,11 @@ function fieldsOf(item: Item): string[] {
 function scenarioFields(e: Entry): string[] {
   // The keywords `about` and `note` are removed, so that a phrase can match across lines.
   const prose = e.text.match(/(?<=^(about|note) ).*$/gm) ?? [];
-  return [e.title, e.topic, `${e.document} ${e.source} ${e.place} ${prose.join(" ")}`, e.text];
+  // A source writes the name of the protocol wait-for-learn as one word, WaitForLearn.
+  const protocols = e.text.match(/(?<=^(protocol|control) )\w+-\S+/gm) ?? [];
+  const names = protocols.map((name) => name.replaceAll("-", ""));
+  const description = [e.document, e.source, e.place, ...prose, ...names].join(" ");
+  return [e.title, e.topic, description, e.text];
 }
 
 /** The terms that a lesson page defines in bold count as much as its title. */

@@ -89,3 +89,16 @@ test("the name of a paper finds the scenarios of the slides about it", () => {
 test("flexible paxos finds the scenario about the sizes of the two quorums", () => {
   assert.match(find(library, "flexible paxos").found[0]!.title, /Quorums that do not overlap/);
 });
+
+test("a source's name for a protocol finds every scenario of that protocol", () => {
+  for (const [name, protocol] of [
+    ["SingleServer", "single-server"],
+    ["RetransAccept", "retrans-accept"],
+    ["WaitForLearn", "wait-for-learn"],
+  ]) {
+    const { found } = find(library, name!);
+    const wanted = library.filter((e) => e.text.includes(`\nprotocol ${protocol}`));
+    assert.ok(wanted.length > 0, name);
+    for (const entry of wanted) assert.ok(found.includes(entry), `${name}: ${entry.id}`);
+  }
+});

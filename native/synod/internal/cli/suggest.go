@@ -18,31 +18,35 @@ func didYouMean(write func(string) string, name string, known []string) string {
 	for _, k := range known {
 		names.AddCommand(&cobra.Command{Use: write(k), Run: func(*cobra.Command, []string) {}})
 	}
-	return askAbout(closestName(names, name, strings.TrimPrefix(name, write(""))))
+	return askAbout(closestNames(names, name, strings.TrimPrefix(name, write(""))))
 }
 
-func askAbout(name string) string {
-	if name == "" {
+// askAbout returns a suffix that suggests the first of the names, or "" if there is none.
+func askAbout(names []string) string {
+	if len(names) == 0 {
 		return ""
 	}
-	return "; did you mean " + name + "?"
+	return "; did you mean " + names[0] + "?"
 }
 
-// closestName returns the name of the subcommand of c that is most like name, or "". word is name
+// closestNames returns the names of the subcommands of c that are most like name. word is name
 // without any prefix that all names share, such as the hyphens of a flag.
-func closestName(c *cobra.Command, name, word string) string {
+func closestNames(c *cobra.Command, name, word string) []string {
 	within := func(edits int) []string {
 		c.SuggestionsMinimumDistance = edits
 		return c.SuggestionsFor(name)
 	}
-	if like := append(within(0), within(1)...); len(like) > 0 {
-		return like[0]
+	// A synonym or the beginning of a name needs no edit, and is likelier than a typing error.
+	for edits := range 2 {
+		if like := within(edits); len(like) > 0 {
+			return slices.Compact(like)
+		}
 	}
 
 	// A name may lack its first part, as --port does for --base-port.
 	for _, below := range c.Commands() {
 		if below.IsAvailableCommand() && strings.HasSuffix(below.Name(), "-"+word) {
-			return below.Name()
+			return []string{below.Name()}
 		}
 	}
 
@@ -50,16 +54,19 @@ func closestName(c *cobra.Command, name, word string) string {
 	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }
 	for _, like := range within(2) {
 		if len(word) > 4 || slices.Equal(letters(like), letters(name)) {
-			return like
+			return []string{like}
 		}
 	}
-	return ""
+	return nil
 }
+
+// SimilarCommands returns the subcommands of c that someone who typed name may have meant.
+func SimilarCommands(c *cobra.Command, name string) []string { return closestNames(c, name, name) }
 
 // SuggestCommand returns a suffix for an error about an unknown subcommand of c, or "" if c has no
 // similar one.
 func SuggestCommand(c *cobra.Command, name string) string {
-	return askAbout(closestName(c, name, name))
+	return askAbout(SimilarCommands(c, name))
 }
 
 // OnlySubcommands rejects the arguments of a command that takes none apart from a subcommand.
@@ -95,8 +102,16 @@ func SuggestFlag(c *cobra.Command, err error) string {
 	if advice := adviceForEtcdFlag(name); advice != "" && c.Flags().Lookup("data-dir") != nil {
 		return "; that is a flag of etcd; " + advice
 	}
+	jsonAdvice := adviceForJSON(c, unknown.GetSpecifiedName())
 	if twin := etcdctlTwin(c); twin != nil && hasFlag(twin, unknown) {
-		return fmt.Sprintf("; that is a flag of etcdctl, so use `%s`", twin.CommandPath())
+		advice := fmt.Sprintf("; that is a flag of etcdctl, so use `%s`", twin.CommandPath())
+		if jsonAdvice != "" {
+			advice = fmt.Sprintf("%s, and for etcdctl's formats, `%s`", jsonAdvice, twin.CommandPath())
+		}
+		return advice
+	}
+	if jsonAdvice != "" {
+		return jsonAdvice
 	}
 
 	var known []string
@@ -107,6 +122,20 @@ func SuggestFlag(c *cobra.Command, err error) string {
 	})
 	return didYouMean(func(s string) string { return "--" + s }, "--"+unknown.GetSpecifiedName(),
 		known)
+}
+
+// adviceForJSON returns a suffix that says how c prints JSON, if the unknown flag is how other
+// commands choose a format. Synod's own commands have --json, and those of etcdctl have -w.
+func adviceForJSON(c *cobra.Command, unknown string) string {
+	switch {
+	case !slices.Contains([]string{"json", "w", "write-out", "o", "output", "format"}, unknown):
+		return ""
+	case c.Flag("json") != nil:
+		return "; for JSON, use --json"
+	case c.Flag("write-out") != nil:
+		return "; for JSON, use -w json"
+	}
+	return ""
 }
 
 // etcdctlNames has the commands whose counterpart in etcdctl has another name.

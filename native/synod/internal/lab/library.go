@@ -18,21 +18,26 @@ func LibraryCommand() *cobra.Command {
 	var asJSON, byTopic bool
 	var document string
 	c := &cobra.Command{
-		Use:   "library",
-		Short: "List the scenarios that come with Synod",
+		Use:   "library [WORD...]",
+		Short: "List or search the scenarios that come with Synod",
 		Long: `List the scenarios that come with Synod. 'synod run ID' runs one of them, and
-'synod show ID' prints its text.
+'synod show ID' prints its text. Each row has the ID, the source document, the protocol with which
+the scenario begins, and the title.
 
-In a terminal, or with --topics, the scenarios are grouped by topic, in teaching order. In a pipe
+With words, only the scenarios that mention all of them are listed, with matches in the title first.
+Case and hyphens do not matter, and the beginning of a word is enough. If no scenario matches, the
+exit code is 1.
+
+In a terminal, or with --topics, the whole library is grouped by topic, in teaching order. In a pipe
 or a file, there is one line per scenario and no headings. --document lists the scenarios of one
 source document, in that document's order, and shows the section to which each belongs.
 
 With --json each entry also has its topic (topic), its position in teaching order (rank), a
 description of its document (source), its section there (place), the checks that it is about
-(checks), what it shows (outcome: breaks, stops or holds), the scenarios that fix its failure
-(next), and the scenarios whose failure it fixes (previous).`,
-		Args: cli.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
+(checks), the worst result that any of its cases expects (outcome: breaks, stops or holds), the
+scenarios that fix its failure (next), and the scenarios whose failure it fixes (previous).`,
+		Example: "  synod library livelock\n  synod library --document meling WaitForLearn",
+		RunE: func(c *cobra.Command, words []string) error {
 			entries, err := scenarioLibraryEntries()
 			if err != nil {
 				return err
@@ -42,17 +47,27 @@ description of its document (source), its section there (place), the checks that
 					return cli.BadInput(err)
 				}
 			}
+			if len(words) > 0 {
+				entries = searchLibrary(entries, strings.Join(words, " "))
+			}
 			// Scripts read one scenario per line, so only a terminal gets headings by default.
 			if !c.Flags().Changed("topics") {
-				byTopic = document == "" && !asJSON && cli.IsTerminal(c.OutOrStdout())
+				isWhole := document == "" && len(words) == 0
+				byTopic = isWhole && !asJSON && cli.IsTerminal(c.OutOrStdout())
 			}
 			if byTopic {
 				slices.SortFunc(entries, func(a, b EntryJSON) int { return a.Rank - b.Rank })
 			}
 			if asJSON {
-				return cli.PrintJSON(c.OutOrStdout(), entries)
+				err = cli.PrintJSON(c.OutOrStdout(), entries)
+			} else {
+				err = listScenarios(c.OutOrStdout(), entries, byTopic, document != "")
 			}
-			return listScenarios(c.OutOrStdout(), entries, byTopic, document != "")
+			if err == nil && len(entries) == 0 {
+				return cli.Failed(fmt.Errorf("no scenario matches %q; try fewer or shorter words",
+					strings.Join(words, " ")))
+			}
+			return err
 		},
 	}
 	c.Flags().BoolVar(&asJSON, "json", false,
@@ -83,7 +98,8 @@ func filterBySourceDocument(entries []EntryJSON, name string) ([]EntryJSON, erro
 }
 
 // listScenarios prints one row per scenario, and optionally a heading wherever the topic changes.
-// If sections is set, each row also names the scenario's section in its document.
+// If sections is set, each row also names the scenario's section in its document. A row has no
+// outcome, because that can belong to a later case with another protocol.
 func listScenarios(w io.Writer, entries []EntryJSON, headings, sections bool) error {
 	// Compute the column widths here, because a tabwriter would align each topic separately.
 	var document, protocol, section int
@@ -98,8 +114,7 @@ func listScenarios(w io.Writer, entries []EntryJSON, headings, sections bool) er
 		if headings && (i == 0 || e.Topic != entries[i-1].Topic) {
 			fmt.Fprintf(&list, "\n%s\n", e.Topic)
 		}
-		fmt.Fprintf(&list, "%s  %-*s  %-*s  %-6s  ", e.ID, document, e.Document, protocol,
-			e.Protocol, e.Outcome)
+		fmt.Fprintf(&list, "%s  %-*s  %-*s  ", e.ID, document, e.Document, protocol, e.Protocol)
 		if sections {
 			fmt.Fprintf(&list, "%-*s  ", section, e.Place)
 		}

@@ -134,7 +134,7 @@ func (r *report) printCase(w io.Writer, index int) {
 			formatMeasurement(&m, m.P99), formatMeasurement(&m, m.Max), m.Runs)
 	}
 	for i := range c.Controls {
-		printControlRunResult(w, &s.Controls[i], &c.Controls[i])
+		r.printControl(w, &s.Controls[i], &c.Controls[i])
 	}
 }
 
@@ -146,10 +146,13 @@ func formatMeasurement(m *scenario.Measured, n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-func printControlRunResult(w io.Writer, control *scenario.Variant, v *scenario.RunVerdict) {
+func (r *report) printControl(w io.Writer, control *scenario.Variant, v *scenario.RunVerdict) {
 	label, _ := codeOf(&control.Protocol)
 	fmt.Fprintf(w, "  %s (%s)\n", control.Raw, label)
-	printSkippedSteps(w, "    ", v.Skipped)
+	// A control skips the steps that its protocol lacks. That matters only to explain a failure.
+	if !r.verdict.Passed {
+		printSkippedSteps(w, "    ", v.Skipped)
+	}
 	printExpectations(w, "    ", v.Expectations, false)
 	printSearchResults(w, "    ", v.Searches)
 	if v.Unclaimed {

@@ -34,8 +34,9 @@ func RunCommand() *cobra.Command {
 
 The command prints the scenario's explanation, whether the production core or a teaching model
 runs it, what happens in its first run, and whether each expectation is met. A control repeats the
-steps with another protocol or other options. If the scenario has only one run, a table shows the
-final state, and marks stopped nodes and clients with unanswered commands.
+steps with another protocol or other options. The steps that it has to skip are listed if the
+scenario fails, and always with --json. If the scenario has only one run, a table shows the final
+state, and marks stopped nodes and clients with unanswered commands.
 
 The exit code is 0 if all expectations are met and no safety check fails unexpectedly, 1 otherwise,
 and 2 for invalid input.

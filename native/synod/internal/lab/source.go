@@ -32,9 +32,6 @@ type scenarioInput struct {
 	view link.View // the run and the moment that this link selects
 }
 
-// oneScenarioInput checks that a command has one argument for loadScenarioInput.
-var oneScenarioInput = cli.OneArg("a file, a saved page, a link, a library ID, or -")
-
 // loadScenarioInput loads a scenario or a trace. arg is a file, which may be a saved page, or a
 // link, a library ID, or `-` for standard input.
 func loadScenarioInput(arg string) (scenarioInput, error) {
@@ -48,7 +45,8 @@ func loadScenarioInput(arg string) (scenarioInput, error) {
 		return readScenarioInput(arg, file)
 	case (links.Holds(arg) && !filepath.IsAbs(arg)) || strings.Contains(arg, "://") ||
 		strings.Contains(arg, "#s="):
-		return scenarioInputFromLink(arg)
+		s, err := scenarioInputFromLink(arg)
+		return s, adviseQuotes(arg, err)
 	case !errors.Is(err, os.ErrNotExist):
 		return scenarioInput{}, err
 	}
@@ -65,11 +63,8 @@ func loadScenarioInput(arg string) (scenarioInput, error) {
 // scenarioInputFromLink returns the scenario or trace that a link contains or refers to.
 func scenarioInputFromLink(text string) (scenarioInput, error) {
 	l, err := links.Read(text)
-	if errors.Is(err, links.ErrNoLink) {
-		err = link.ErrNoScenario // ErrNoLink's message would mention unrelated URL paths
-	}
 	if err != nil {
-		return scenarioInput{}, fmt.Errorf("the link cannot be read: %w", err)
+		return scenarioInput{}, explainLinkError(text, err)
 	}
 	s := scenarioInput{name: "link", text: l.Text, isTrace: l.Events, link: text, view: l.View}
 	if l.ID != "" {

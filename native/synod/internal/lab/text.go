@@ -97,6 +97,10 @@ func LinkCommand() *cobra.Command {
 
 The text is in the fragment after the #, which browsers never send to a server. The link ends in
 a checksum (c=…), so a damaged or truncated link is rejected instead of opening a different run.
+Put a link in quotes when you pass it to a command, because a shell treats # and & specially.
+
+Without --public-url, a terminal gets a link to the default address of 'synod play', which works
+only on this computer while that command runs. A pipe or a file gets only the fragment.
 
 The argument can also be the Markdown file of a lesson. The command then reports the same errors
 and warnings as the lesson editor, and refuses a lesson that has an error.
@@ -134,11 +138,19 @@ its whole account. The command tells you if the result holds addresses, paths, k
 			}
 			out := c.OutOrStdout()
 			edge := strings.TrimSuffix(edgeURL, "/")
+			// A person wants an address to click, but scripts add their own to the fragment.
+			isLocal := publicURL == "" && cli.IsTerminal(out)
+			if isLocal {
+				publicURL = cli.DefaultPlayURL
+			}
 			fmt.Fprintln(out, publicURL+fragment)
 			if edge != "" {
 				fmt.Fprintf(out, "%s/r/%s\n[![A Synod run](%[1]s/d/%[2]s.svg)](%[1]s/r/%[2]s)\n",
 					edge,
 					fragment[1:])
+			}
+			if isLocal {
+				cli.AdviseOnLocalLink(c.ErrOrStderr())
 			}
 			cli.AdviseOnLinks(c.ErrOrStderr(), cmp.Or(publicURL, edgeURL))
 			return nil

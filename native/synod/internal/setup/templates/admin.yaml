@@ -7,7 +7,8 @@ endpoint:
   - "{{.Client}}"
 {{- end}}
 
-# The CA, and a certificate for the user root. Relative paths start at this folder.
+# The CA, and a certificate for the user root.
+# Relative paths start at this folder, provided that --config names the folder and not this file.
 cacert: ca.crt
 cert: root.crt
 key: root.key

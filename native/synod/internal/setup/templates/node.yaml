@@ -1,5 +1,6 @@
 # The settings of node {{.Number}}. Start it with `synod serve --config FOLDER`.
-# Each setting is a flag of `synod serve --help`. Relative paths start at this folder.
+# Each setting is a flag of `synod serve --help`.
+# Relative paths start at this folder, provided that --config names the folder and not this file.
 # Flags and SYNOD_ variables take precedence over this file.
 
 # These two cannot change after the first start.
