@@ -79,6 +79,8 @@ func TestWordsSearchTheLibrary(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, "L-08", listedIDs(t, "Livelock")[0])
 	require.Equal(t, "K-15", listedIDs(t, "k15")[0])
+	require.Equal(t, "E-22", listedIDs(t, "Naïve Ticket Protocol")[0])
+	require.Contains(t, listedIDs(t, "Two-Phase Protocol"), "E-14")
 	require.Equal(t, []string{"M-27", "M-28", "K-10"}, listedIDs(t, "split", "brain")[:3])
 	require.Equal(t, "K-10", listedIDs(t, "--document", "karp", "split brain")[0])
 

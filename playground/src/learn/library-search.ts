@@ -74,6 +74,8 @@ const ENDINGS = [/(?<=..[^s])s$/, /(?<=.{3})(ing|ed)$/, /(?<=.{4})e$/, /(?<=(.))
 function stems(text: string): string {
   const words = text
     .toLowerCase()
+    .normalize("NFD")
+    .replace(/\p{Mn}/gu, "")
     .replace(/['’]s\b/g, "")
     .split(/[^\p{L}\p{N}]+/u)
     .filter((word) => word && !STOP_WORDS.has(word));

@@ -42,6 +42,7 @@ test("common queries find the expected scenario among the first three results", 
     ["out of order messages", /out of order/],
     ["catch up", /catches up/],
     ["fsync", /fsync/],
+    ["Naïve", /naive ticket/],
   ];
   for (const [words, title] of asked) {
     const first = find(library, words).found.slice(0, 3);

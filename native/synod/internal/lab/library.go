@@ -25,8 +25,8 @@ func LibraryCommand() *cobra.Command {
 the scenario begins, and the title.
 
 With words, only the scenarios that mention all of them are listed, with matches in the title first.
-Case and hyphens do not matter, and the beginning of a word is enough. If no scenario matches, the
-exit code is 1.
+Case, accents and hyphens do not matter, and the beginning of a word is enough. If no scenario
+matches, the exit code is 1.
 
 In a terminal, or with --topics, the whole library is grouped by topic, in teaching order. In a pipe
 or a file, there is one line per scenario and no headings. --document lists the scenarios of one

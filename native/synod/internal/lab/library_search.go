@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // searchLibrary returns the entries that contain every word of a query. Those with the most words
@@ -41,10 +43,15 @@ func countMatches(text string, wanted []string) (count int) {
 	return count
 }
 
-// searchWords splits a text into words in lower case. It joins a hyphenated name into one word, so
-// that a source's WaitForLearn is the same as the protocol wait-for-learn.
+// searchWords splits a text into words in lower case, without accents. It joins a hyphenated name
+// into one word, so that a source's WaitForLearn is the same as the protocol wait-for-learn.
 func searchWords(text string) []string {
-	joined := strings.ToLower(strings.ReplaceAll(text, "-", ""))
+	joined := strings.Map(func(r rune) rune {
+		if r == '-' || unicode.Is(unicode.Mn, r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, norm.NFD.String(text))
 	return strings.FieldsFunc(joined, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_'
 	})
