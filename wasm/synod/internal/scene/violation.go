@@ -72,6 +72,10 @@ var violationForms = [...][2]string{
 		"a reply to $1 and a later reply to $2 fit no single order of the commands",
 	},
 	{
+		"no order explains two replies that @ received",
+		"two replies to $1 fit no single order of the commands",
+	},
+	{
 		"@ is shown * for *, which was issued when * had been shown",
 		"$1 sent $3 after a client had already seen the history [$4], but its reply reflects [$2]",
 	},
