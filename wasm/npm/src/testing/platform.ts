@@ -111,8 +111,11 @@ export class Platform {
     return new Promise((resolve, reject) => {
       const pending = { sentAt: scheduler.now };
       actor.outgoing.add(pending);
-      signal?.addEventListener("abort", () => settle(signal.reason));
+      const cancel = () => settle(signal?.reason);
+      signal?.addEventListener("abort", cancel);
       const settle = (result: Message | Error) => {
+        // The requests of a call share one signal, and Node warns if it has many listeners.
+        signal?.removeEventListener("abort", cancel);
         if (!actor.outgoing.delete(pending)) return;
         const resume = () => (result instanceof Message ? resolve(result) : reject(result));
         scheduler.after(0, resume, actor);

@@ -17,6 +17,30 @@ for (const node of NODES)
     assert.ok((await duration(rig.group.propose(add(3)))) < 2000);
   });
 
+for (const node of NODES)
+  scenario(`a finished call cancels its request to silent object ${node}`, V1, async (rig, p) => {
+    const { outgoing } = p.scheduler.actor;
+    await rig.group.propose(add("a"));
+    p.network.cut(`g/${node}`, "caller");
+    await rig.group.propose(add("b"));
+    assert.equal(outgoing.size, 0);
+    await rig.group.read();
+    await rig.group.export();
+    await rig.group.status();
+    assert.equal(outgoing.size, 0);
+    p.network.heal();
+    await rig.expect(["a", "b"]);
+  });
+
+scenario("a call that times out cancels its requests, and runs once", V1, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  for (const node of NODES) p.network.cut(`g/${node}`, "caller");
+  await assert.rejects(rig.group.propose(add("b")), { name: "UnavailableError" });
+  assert.equal(p.scheduler.actor.outgoing.size, 0);
+  p.network.heal();
+  await rig.expect(["a", "b"]);
+});
+
 scenario("calls do not retry on overload, and back off on other errors", V1, async (rig, p) => {
   for (const node of NODES)
     rig.object(node).failure = Object.assign(new Error("too busy"), { overloaded: true });

@@ -93,12 +93,17 @@ export class Rig {
     }
   }
 
-  /** Returns a client whose requests go through `fetch`. */
+  /**
+   * Returns a client whose requests go through `fetch`. They cannot be canceled, so that a test can
+   * deliver one after its call has ended, as a network may.
+   */
   through(fetch: Fetch): GroupClient {
     const { namespace } = this.platform;
     const get = (id: ObjectId, options: object) => ({
-      fetch: (url: string, init: RequestInit) =>
-        fetch(() => namespace.get(id, options).fetch(url, init), new URL(url).searchParams),
+      fetch(url: string, init: RequestInit) {
+        const send = () => namespace.get(id, options).fetch(url, { ...init, signal: null });
+        return fetch(send, new URL(url).searchParams);
+      },
     });
     return group({ idFromName: (name: string) => namespace.idFromName(name), get }, "g");
   }
