@@ -93,21 +93,35 @@ func TestPackageWorksInWorkerd(t *testing.T) {
 	require.Contains(t, post("K-15"), `"passed":true,"link":"#s=1.`)
 }
 
+// Cloudflare's Vitest plugin runs tests in workerd, with Node's modules.
+func TestSimulationKitAsksForNodeInWorkerd(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	write(t, dir, "worker.js", `import { Replicated } from "`+packageName+`";
+		import { simulate } from "`+packageName+`/testing";
+		class Empty extends Replicated { static version = 1; apply() {} save() {} restore() {} }
+		const fetch = () => simulate({ class: Empty, command: () => 1 }).catch(String);
+		export default { fetch: async () => new Response(await fetch()) };`)
+	post := serveWorker(t, dir, "worker.js", "nodejs_compat")
+	require.Contains(t, post(""), "a run of its own in Node")
+}
+
 const workerdConfig = `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
   services = [(name = "main", worker = (compatibilityDate = "2026-04-01", modules = [
     (name = "main.js", esModule = embed "main.js"), (name = "synod.wasm", wasm = embed "synod.wasm")
-  ]))],
+  ], compatibilityFlags = %q))],
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`
 
 // serveWorker bundles a script of a project as wrangler does, and serves it until the test ends.
-func serveWorker(t *testing.T, dir, name string) (post func(body string) string) {
+func serveWorker(t *testing.T, dir, name string, flags ...string) (post func(body string) string) {
 	workerd := testenv.Program(t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
 	out := t.TempDir()
 	require.NoError(t, runEsbuild(api.BuildOptions{EntryPoints: []string{filepath.Join(dir, name)},
 		Outfile: filepath.Join(out, "main.js"), Conditions: []string{"workerd"},
-		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
-	write(t, out, "config.capnp", workerdConfig)
+		External: []string{"node:*"},
+		Loader:   map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
+	write(t, out, "config.capnp", fmt.Sprintf(workerdConfig, flags))
 	c := exec.CommandContext(t.Context(), workerd, "serve", "config.capnp", "--control-fd=1")
 	c.Dir, c.Stderr = out, t.Output()
 	reports, err := c.StdoutPipe()

@@ -4,7 +4,8 @@ import type { Replicated } from "./synod.js";
 
 /**
  * Runs a class on simulated Durable Objects, with crashes, partitions, lost storage, snapshots and
- * deploys. It rejects with a SimulationError at the first seed that fails.
+ * deploys. It rejects with a SimulationError at the first seed that fails. It needs a run of its
+ * own in Node, and refuses to run in a Worker or in Cloudflare's Vitest plugin.
  *
  * A run uses the real replicas and client. It covers a few minutes of virtual time, and then a
  * month if a timer is pending. Objects crash, lose unconfirmed writes or their whole storage, and

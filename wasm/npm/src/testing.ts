@@ -24,6 +24,12 @@ const OPTIONS: Record<keyof api.SimulationOptions, Rule> = {
 };
 
 export const simulate: typeof api.simulate = async (options) => {
+  // There, a class extends the runtime's DurableObject, which a simulated object cannot construct.
+  if (globalThis.navigator?.userAgent === "Cloudflare-Workers")
+    throw new Error(
+      "simulate cannot run in a Worker or in Cloudflare's Vitest plugin; give it a run of its own " +
+        "in Node, such as `node test.js` or a Vitest project without that plugin",
+    );
   checkOptions(options, OPTIONS);
   const { seed = 1, runs = 10, deploy } = options;
   if (deploy) checkOptions(deploy, WORKLOAD);
