@@ -4,7 +4,7 @@ import type * as api from "@synodlab/synod";
 import { reason } from "../error";
 import { decode, encode, isPlainJson } from "./codec";
 import { difference, dropped } from "./digest";
-import { GroupError } from "./errors";
+import { DEFERRED_UPDATE, GroupError } from "./errors";
 import { GUEST, type Guest, Halt } from "./guest";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
 
@@ -97,7 +97,8 @@ export class Code {
     if (typeof needed !== "number")
       throw new GroupError(
         "outdated",
-        `version ${version} of ${statics.name} does not know this command; deploy one that does`,
+        `version ${version} of ${statics.name} does not know this command; deploy one that does. ` +
+          `If you just have, ${DEFERRED_UPDATE}`,
       );
     if (Number.isInteger(needed) && needed >= 0 && needed <= version) return needed;
     throw new GroupError(

@@ -39,11 +39,15 @@ export class Retry extends Error {
   }
 }
 
+/** Explains why an object may run an old class although the new one has been deployed. */
+export const DEFERRED_UPDATE =
+  "busy objects keep their old code for five minutes, unless code_update_strategy is immediate";
+
 export function outdated(needed: number, running: number): GroupError {
   return new GroupError(
     "outdated",
     `version ${needed} of the class is needed, but this object runs version ${running}; ` +
-      `deploy version ${needed} or later again`,
+      `deploy version ${needed} or later again. If you just have, ${DEFERRED_UPDATE}`,
   );
 }
 
