@@ -75,6 +75,18 @@ play:
 locks:
 	@go build $(stamp) $(lean) -o bin/locks ./native/examples/locks
 
+## worker: serve the same lock service from three Durable Objects in workerd; PORT sets the port
+worker:
+	@go version >/dev/null || { echo "Install Go first; go.mod names the version."; exit 1; }
+	@$(has_node) || { echo "Install Node 20 or later, and npm, first."; exit 1; }
+	@exec node native/examples/locks/worker/serve.js
+
+## worker-project: copy the lock service and its Worker to the folder DIR, as a project of your own
+# The shell reads the name from its environment, so that it may contain any character.
+worker-project: export PROJECT_DIR := $(value DIR)
+worker-project:
+	@go run ./native/examples/locks/internal/newproject "$$PROJECT_DIR"
+
 ## quick: lint and test only what differs from main, or from the commit BASE
 quick: playground/node_modules/.package-lock.json
 	@.ci/quick
@@ -326,6 +338,7 @@ soak-tests: heavy := $(heavy)|RaisedSizeLimits|BurstOfLargeRequests|TooFarBehind
 soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
+	.ci/setup node
 	$(built) go test -timeout 30m -skip '$(oracle_tests)' ./core/... $(repository_tests) ./native/fuzz
 	$(built) go test ./native/examples/boltkv ./native/examples/locks/... \
 	  ./native/internal/engine/backup
@@ -478,6 +491,7 @@ lint: playground/node_modules/.package-lock.json wasm/edge/node_modules/.package
 	PATH="$$PWD/playground/node_modules/.bin:$$PATH"; for dir in wasm/npm wasm/witness; do \
 	  (cd $$dir && tsc && biome check --error-on-warnings); \
 	done
+	cd native/examples/locks && ../../../playground/node_modules/.bin/biome check --error-on-warnings
 	go run ./.ci/mutants -check
 	@echo "== The linters passed"
 

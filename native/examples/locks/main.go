@@ -8,6 +8,7 @@ import (
 	"log"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/synodlab/synod/native/examples/locks/internal/locks"
@@ -37,7 +38,7 @@ func main() {
 		verb := r.PathValue("verb")
 		name := r.PathValue("name")
 		owner := r.PathValue("owner")
-		if verb != "lock" && verb != "unlock" {
+		if !slices.Contains(locks.Verbs, verb) {
 			http.NotFound(w, r)
 			return
 		}

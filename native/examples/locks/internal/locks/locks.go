@@ -27,16 +27,27 @@ type Table struct{ holders map[string]holder }
 // New returns a table in which all locks are free.
 func New() *Table { return &Table{holders: map[string]holder{}} }
 
-// Command encodes a command, whose verb is "lock" or "unlock".
+// Verbs lists the commands that clients may send. The HTTP handlers refuse all others.
+var Verbs = []string{"lock", "unlock"}
+
+// Command encodes a command.
 func Command(verb, name, owner string) []byte {
 	return fmt.Appendf(nil, "%s %q %q", verb, name, owner)
+}
+
+// parse decodes a command. It returns an empty verb if the command is malformed.
+func parse(command []byte) (verb, name, owner string) {
+	if _, err := fmt.Sscanf(string(command), "%s %q %q", &verb, &name, &owner); err != nil {
+		return "", "", ""
+	}
+	return verb, name, owner
 }
 
 // Apply executes a command, and returns the resulting state of the lock. The command's slot serves
 // as the fencing token.
 func (t *Table) Apply(slot uint64, command []byte) []byte {
-	var verb, name, owner string
-	if _, err := fmt.Sscanf(string(command), "%s %q %q", &verb, &name, &owner); err != nil {
+	verb, name, owner := parse(command)
+	if verb == "" {
 		return []byte("malformed command")
 	}
 	switch h, held := t.holders[name]; {

@@ -3,6 +3,7 @@ package locks
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -13,13 +14,20 @@ import (
 	"github.com/synodlab/synod/wasm/durable"
 )
 
+// workload returns a random command. Some are malformed, and some are not valid UTF-8.
 func workload(r *rand.Rand) []byte {
-	verb := []string{"lock", "unlock"}[r.IntN(2)]
-	return Command(verb, fmt.Sprint("door ", r.IntN(5)), fmt.Sprint("client ", r.IntN(3)))
+	if r.IntN(10) == 0 {
+		return []byte("nonsense")
+	}
+	verb := Verbs[r.IntN(len(Verbs))]
+	owner := []string{"alice", "bob", "\xff"}[r.IntN(3)]
+	return Command(verb, fmt.Sprint("door ", r.IntN(5)), owner)
 }
 
 func TestLockTableReplicasStayIdentical(t *testing.T) {
-	rsmtest.Run(t, New, workload)
+	// With the whole state to compare, the simulation finds any field that the snapshot omits.
+	wholeState := func(table *Table) any { return maps.Clone(table.holders) }
+	rsmtest.Run(t, New, workload, wholeState)
 }
 
 func TestEqualTablesGiveEqualSnapshots(t *testing.T) {

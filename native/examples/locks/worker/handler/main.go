@@ -1,10 +1,13 @@
-// Handler is the program that answers the Worker's HTTP requests.
+// Handler is the program that answers the Worker's HTTP requests. It starts again for each
+// request, so it keeps no state. It has no authentication: add your own before you deploy it.
 package main
 
 import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	_ "time/tzdata" // A Worker has no time zone files for time.LoadLocation.
 
 	"github.com/synodlab/synod/wasm/durable"
 	"github.com/syumai/workers"
@@ -18,7 +21,7 @@ func main() {
 		verb := r.PathValue("verb")
 		name := r.PathValue("name")
 		owner := r.PathValue("owner")
-		if verb != "lock" && verb != "unlock" {
+		if !slices.Contains(locks.Verbs, verb) {
 			http.NotFound(w, r)
 			return
 		}

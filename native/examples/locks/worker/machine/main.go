@@ -2,6 +2,8 @@
 package main
 
 import (
+	_ "time/tzdata" // A Worker has no time zone files for time.LoadLocation.
+
 	"github.com/synodlab/synod/wasm/durable"
 
 	"github.com/synodlab/synod/native/examples/locks/internal/locks"

@@ -1,0 +1,15 @@
+# Builds the Worker's two Go programs, and Synod's npm package. Run it in this folder.
+set -eu
+
+# This command empties the folder build, so it comes first.
+go run github.com/syumai/workers/cmd/workers-assets-gen -mode=go
+
+compile() { go build -trimpath -buildvcs=false -ldflags='-s -w' "$@"; }
+(export GOOS=js GOARCH=wasm && compile -o build/app.wasm ./handler)
+(export GOOS=wasip1 GOARCH=wasm && compile -buildmode=c-shared -o build/machine.wasm ./machine)
+
+# The package comes from the same version of Synod as the Go programs, so package.json omits it.
+synod=$(go list -m -f '{{.Dir}}' github.com/synodlab/synod)
+tarball=$(go -C "$synod" run ./wasm/npm -o "$PWD/build")
+mkdir -p node_modules/@synodlab/synod
+tar -xzf "$tarball" --strip-components 1 -C node_modules/@synodlab/synod
