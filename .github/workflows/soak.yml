@@ -30,7 +30,7 @@ jobs:
       - uses: ./.github/actions/prepare
         with:
           part: ${{ matrix.target }}
-      # These take kube-apiserver and restic from conda-forge.
+      # These take kube-apiserver, restic and a newer Node from conda-forge.
       - if: matrix.target == 'soak-clients' || matrix.target == 'soak-tests'
         uses: mamba-org/setup-micromamba@v2
         with:

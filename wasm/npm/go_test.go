@@ -1,9 +1,7 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -31,43 +29,26 @@ func TestGoMachineWorksOnSimulatedDurableObjects(t *testing.T) {
 	runScript(t, dir, "go")
 }
 
-// newGoTutorial returns a project with the files of the tutorial for Go, after running the commands
-// that set it up. Package core has the test that runs all the commands, with wrangler.
-func newGoTutorial(t testing.TB) (dir string) {
-	dir = newProject(t)
-	manual := string(testenv.ReadFile(t, "../docs/go.md"))
-	clone, err := filepath.Abs(root)
-	require.NoError(t, err)
-	runCommands := func(pattern string) {
-		script := `export GOWORK=off GOSUMDB=off
-			export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`
-		commands := regexp.MustCompile(`(?m)^\$ ((` + pattern + `) .*)`)
-		for _, m := range commands.FindAllStringSubmatch(manual, -1) {
-			script += "\n" + m[1]
-		}
-		run(t, dir, "env", "SYNOD="+clone, "bash", "-ec", script)
-	}
-	runCommands("mkdir|go mod|go get")
-	files := regexp.MustCompile("(?s)```\\w+\n(?://|#) (\\S+)\n(.*?)```")
-	for _, m := range files.FindAllStringSubmatch(manual, -1) {
-		write(t, dir, m[1], m[2])
-	}
+// newLockExample returns a copy of the example lock service, as `make worker-project` creates it.
+func newLockExample(t testing.TB) (dir string) {
+	testenv.Slow(t)
+	testenv.Program(t, "npm")
+	dir = t.TempDir()
+	run(t, root, "go", "run", "./native/examples/locks/internal/newproject", dir)
 	bundleScript(t, dir, "go-probe", packageName+"/replicated")
 	return dir
 }
 
-// newLockExample is like newGoTutorial, but has the Go programs of native/examples/locks.
-func newLockExample(t testing.TB) (dir string) {
-	const example = "/native/examples/locks/"
-	dir = newGoTutorial(t)
-	require.NoError(t, os.RemoveAll(filepath.Join(dir, "locks")))
-	for _, name := range []string{"internal/locks/locks.go", "worker/machine/main.go",
-		"worker/handler/main.go"} {
-		code := strings.ReplaceAll(string(testenv.ReadFile(t, root+example+name)),
-			"github.com/synodlab/synod"+example+"internal", "myservice")
-		_, target, _ := strings.Cut(name, "/")
-		testenv.WriteFile(t, filepath.Join(dir, target), []byte(code))
+// newGoTutorial is like newLockExample, but adds the second version from the tutorial for Go.
+// Package .ci/repository has the test that runs all the tutorial's commands.
+func newGoTutorial(t testing.TB) (dir string) {
+	dir = newLockExample(t)
+	manual := string(testenv.ReadFile(t, "../docs/go.md"))
+	files := regexp.MustCompile("(?s)```go\n// (\\S+)\n(.*?)```")
+	for _, m := range files.FindAllStringSubmatch(manual, -1) {
+		write(t, dir, m[1], m[2])
 	}
+	write(t, dir, "locks/verbs.go", `package locks; func init() { Verbs = append(Verbs, "steal") }`)
 	return dir
 }
 
@@ -201,14 +182,10 @@ func TestGoTutorialLosesNoLockAndRepeatsNoToken(t *testing.T) {
 		require.Greater(t, mustCall[struct{ Slot int }](d, path).Slot, 100)
 	}
 
-	var table struct {
-		Holders map[string]struct{ Token int }
-		Thefts  int
-	}
-	require.NoError(t, json.Unmarshal(exportSnapshot(d), &table))
-	require.Positive(t, table.Thefts)
+	snapshot := string(exportSnapshot(d))
+	require.Regexp(t, `^thefts [1-9]`, snapshot)
 	for token, name := range clients.names {
-		require.Equal(t, token, table.Holders[name].Token, name)
+		require.Contains(t, snapshot, fmt.Sprintf("\n%q\t\"alice\"\t%d\n", name, token))
 	}
 	answer, err := d.request("GET", "/lock/"+clients.names[clients.highest], "")
 	require.NoError(t, err)
@@ -251,9 +228,9 @@ func TestGoWorkerReportsOutcomesAndFreesEvictedInstances(t *testing.T) {
 	d := newDurableHost(t, buildGoTutorial(t, dir, "Go"), "LOCKS", "--expose-gc")
 	answer := awaitAnswer(d, "POST", "/do/main", `lock "a" "\x00é"`)
 	require.Equal(t, "held by \x00é with token 1\n", answer)
-	for _, command := range []string{`lock "\xc3" "\xa9"`, `lock "c" "\xff"`, "lock `\xff` `d`"} {
-		require.Equal(t, "invalid command\n", awaitAnswer(d, "POST", "/do/main", command))
-	}
+	answer = awaitAnswer(d, "POST", "/do/main", `lock "\xc3" "\xa9"`)
+	require.Regexp(t, `^"held by \\xa9 with token \d+\\n"$`, fmt.Sprintf("%q", answer))
+	require.Equal(t, "malformed command\n", awaitAnswer(d, "POST", "/do/main", "lock \xff"))
 	awaitAnswer(d, "POST", "/later", "")
 	d.waitUntil("the last command after the response", func() bool {
 		return awaitAnswer(d, "GET", "/lock/later-2", "") != "free\n"
