@@ -107,7 +107,7 @@ func TestSimulationContinuesIfATimerRaisesTheVersionBeforeARollback(t *testing.T
 	t.Parallel()
 	dir := newProject(t)
 	installReleased(t, dir, "0.3")
-	steps := runScript(t, dir, "simulation", "--seed=107290839", "--runs=1", "--steps")
+	steps := runScript(t, dir, "simulation", "--seed=1875", "--runs=1", "--steps")
 	require.Regexp(t, `roll back all objects\n.*deploy to all objects`, steps,
 		"the seed no longer reaches this situation, so find another one")
 }
