@@ -56,7 +56,7 @@ func TestGoWorkerTutorialWorksAsWritten(t *testing.T) {
 
 	// Only the last step may need the newer Node.
 	guide := goGuideIn(t, "wasm/docs/go.md")
-	guide = insertBefore(t, guide, "npm install", `PATH="$SYNOD/bin/node/bin:$PATH"`)
+	guide = insertBefore(t, guide, "npm ci", `PATH="$SYNOD/bin/node/bin:$PATH"`)
 	// The replica that has lost its storage takes a moment to vote again.
 	guide = insertBefore(t, guide, "admin 127.0.0.1:8787/admin/main/problems",
 		`until [ "$(admin 127.0.0.1:8787/admin/main/problems)" = '[]' ]; do sleep 1; done`)
