@@ -13,6 +13,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
+func init() { testenv.DisableCache() }
+
 const root = "../../../../.."
 
 func TestProjectHasEveryFileOfTheMachineAndTheWorker(t *testing.T) {
