@@ -101,7 +101,7 @@ func TestNodeWithoutARecordingOnlyFallsSilent(t *testing.T) {
 	c.run(5 * time.Second)
 	lines := c.account(0, 2, 3)
 	require.Equal(t, "10:09:24.0  Node 1, the leader, falls silent.", lines[1])
-	require.Regexp(t, `^Node 1 has no recording.*flight-\* files`, lines[len(lines)-1])
+	require.Regexp(t, `^The recording of node 1 is missing.*flight-\* files`, lines[len(lines)-1])
 	require.NotContains(t, string(c.merge(0, 2, 3).Lines()), "prepare", "it would stay in flight")
 }
 
@@ -160,7 +160,7 @@ func TestPowerCutOfAnIdleClusterIsDatedToAnInterval(t *testing.T) {
 	c.run(5 * time.Second)
 	lines := c.account(0)
 	require.Equal(t, "10:11:10.0  The recordings of nodes 1 (the leader), 2 and 3 end without a shutdown, "+
-		"at some time between now and 10:12:11.0, as in a crash or a power cut.", lines[1])
+		"at this time or later, but by 10:12:11.0, as in a crash or a power cut.", lines[1])
 	require.Contains(t, lines, "10:13:10.0  Node 2 leads, after between 59.0 s and 2 min 0 s without a working leader.")
 }
 
@@ -219,6 +219,68 @@ func TestAccountListsMembershipAndHealthButNotTheirRepetitions(t *testing.T) {
 	}, lines)
 	require.Len(t, c.account(0), 4)
 	require.Equal(t, 1, bytes.Count(c.merge(0).Lines(), []byte(`"configure"`)))
+}
+
+func TestVoterThatWasLostBeforeTheRecordingsIsNotCalm(t *testing.T) {
+	c := newScriptedCluster()
+	c.silent[3] = true
+	c.suspects[3] = [4]bool{true, true, true} // in files that have been deleted
+	c.run(time.Minute)
+	lines := c.account(0, 1, 2)
+	require.Equal(t, "10:09:00.1  Node 3 is already silent.", lines[1])
+	require.Contains(t, lines[3], "The recording of node 3 is missing")
+	require.Contains(t, c.account(10*time.Second, 1, 2)[1], "node 3 is silent")
+}
+
+func TestLastingHealthConditionIsNotCalm(t *testing.T) {
+	for note, want := range map[string]string{"says": "reports", "still says": "still reports"} {
+		c := newScriptedCluster()
+		c.run(time.Second)
+		c.note(2, "says: the disk is full; free some space")
+		c.run(time.Minute)
+		c.note(2, note+": the disk is full; free some space")
+		c.run(time.Second)
+		require.Equal(t, []string{
+			"10:10:01.0  Node 2 " + want + " “the disk is full”.",
+			"At the end of the trace, node 1 leads. The leader has kept working throughout.",
+		}, c.account(10 * time.Second)[1:])
+	}
+}
+
+func TestIncidentAfterAStepOfAClockIsKept(t *testing.T) {
+	for _, node := range []int{1, 2} {
+		for _, step := range []time.Duration{-2 * time.Hour, -20 * time.Second, 20 * time.Second, 2 * time.Hour} {
+			c := newScriptedCluster()
+			c.skew[node] = -step
+			c.run(10 * time.Second)
+			c.skew[node] = 0
+			if step > 0 {
+				c.record(node, "note", `,"value":%q,"note":"wakes after a gap of"`, step)
+			}
+			c.failOver()
+			c.run(5 * time.Second)
+			c.recordings[1].Dead = true
+
+			lines := c.account(10 * time.Minute)
+			require.Len(t, lines, 5, lines)
+			require.Equal(t, "10:09:35.0  Node 3 leads, after 1.0 s without a working leader.", lines[2])
+			require.Contains(t, lines[4], "The clock of node "+strconv.Itoa(node)+" was set")
+		}
+	}
+}
+
+func TestLeaderThatIsReplacedAtOnceIsNotTakenForACopy(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.recordings[1].Dead = true
+	require.Len(t, c.account(0), 2, "its peers have heard it to the end")
+
+	c.silent[1] = true
+	c.run(100 * time.Millisecond)
+	c.record(2, "promise", `,"ballot":"2.1.3"`)
+	c.elect(3)
+	c.run(100 * time.Millisecond)
+	require.Contains(t, c.account(0)[1], "Node 1, the leader, falls silent without recording a shutdown")
 }
 
 func FuzzMergeWritesAReadableTrace(f *testing.F) {

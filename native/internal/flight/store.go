@@ -46,7 +46,6 @@ type Part struct {
 	Bytes   []byte
 	Begins  bool // start a new file; required for the first part of a track
 	Notable bool // keep this part's file in preference to ordinary files, even newer ones
-	Sync    bool // the part must survive a power failure
 }
 
 type recordingFile struct {
@@ -167,9 +166,21 @@ func (s *Store) Write(parts ...Part) {
 
 		last.evictLast = last.evictLast || p.Notable
 		s.appendToRecordingFile(last, p.Bytes)
-		if p.Sync && !last.inMemory {
-			_ = last.handle.Sync() // after an error, the part is as durable as any other
-		}
+	}
+}
+
+// SyncEvents makes the newest file of events survive a power failure. It holds no lock while it
+// waits, so that the recording of a stalled disk can still be written and fetched.
+func (s *Store) SyncEvents() {
+	var handle *os.File
+	s.ioMu.Lock()
+	if files := s.filesByStream[Events]; len(files) > 0 {
+		handle = files[len(files)-1].handle
+	}
+	s.ioMu.Unlock()
+
+	if handle != nil {
+		_ = handle.Sync() // after an error, the file is as durable as the others
 	}
 }
 

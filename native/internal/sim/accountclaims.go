@@ -105,24 +105,25 @@ func claimsNothing(claim) bool { return true }
 // claimRules is applied in order, and each rule removes the clauses that it has matched.
 var claimRules = []claimRule{
 	rule(`^the trace covers [^.]*\.`, claimsNothing),
-	rule(`^N (has|have) no recording here.*`, claim.lacksRecording),
+	rule(`^the recordings? of N (is|are) missing.*`, claim.lacksRecording),
 	rule(`the nodes' clocks disagree\. all times are by the clock of N, while`, claim.namesFirstClock),
 	rule(`that of N is D (ahead|behind)`, claim.isClockOff),
 	rule(`no recorded message connects N with N, so their clocks could not be compared`, claimsNothing),
 
-	rule(`N starts? without any data(, as on (a new disk|new disks))?`, forEach(claim.startsEmpty)),
+	rule(`N starts? without any data(, as on (a new disk|new disks)|, as in a new cluster)?`, forEach(claim.startsEmpty)),
 	rule(`N starts? (again|with (its|their) existing data)`, forEach(claim.startsWithData)),
 	rule(`N (shuts? down|stops? with the error q)`, forEach(claim.stops)),
 	rule(`N falls? silent without recording a shutdown, as if killed`, forEach(claim.isKilled)),
-	rule(`the recordings? of N ends? without a shutdown(, at some time between now and (T|the next start)|, at this time or later)?`+
+	rule(`the recordings? of N ends? without a shutdown(, at this time or later(, but (by T|before the next start))?)?`+
 		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`,
 		forEach(claim.endsUnseen)),
 	rule(`N records? nothing for D, as if paused`, forEach(claim.isPaused)),
 	rule(`N falls? silent and records? nothing more, as if paused`, forEach(claim.staysPaused)),
 	rule(`N continues? without a restart`, forEach(claim.continues)),
-	rule(`N reports? q`, claimsNothing), // checkLine checks the quotation
+	rule(`N (still )?reports? q`, claimsNothing), // checkLine checks the quotation
 
 	rule(`N falls? silent(, as seen from N)?`, claim.fallsSilent),
+	rule(`N (is|are) already silent(, as seen from N)?`, claim.wasSilent),
 	rule(`N (is|are) heard again`, claim.isHeardAgain),
 	rule(`N keeps? running, but (is|are) cut off from N`, claim.isCutOff),
 	rule(`N is cut off from N`, claim.isCutOff),
@@ -133,6 +134,7 @@ var claimRules = []claimRule{
 
 	rule(`the cluster is calm: the recordings show no fault`, claim.isCalm),
 	rule(`^(at the end of the trace|until then), `, claimsNothing),
+	rule(`the leader has kept working throughout`, claim.hasKeptLeader),
 	rule(`N hands over, and N leads( by this time)?`, claim.handsOver),
 	rule(`N leads( again)? by this time`, claim.isLeading),
 	rule(`^N leads( again)?`, claim.isElected),

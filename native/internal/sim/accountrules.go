@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // This file says when each kind of clause in an account is true.
@@ -122,11 +123,13 @@ func (c claim) isKilled(l *processLife) bool {
 
 func (c claim) endsUnseen(l *processLife) bool {
 	c.slack += unwrittenTime
-	if strings.Contains(c.text, "or later") || strings.Contains(c.text, "next start") {
-		c.times = []time.Duration{foreverDuration}
-	} else if !strings.Contains(c.text, "between") {
+	if !strings.Contains(c.text, "or later") {
 		return c.isKilled(l)
 	}
+	if !strings.Contains(c.text, "by T") {
+		c.times = []time.Duration{foreverDuration}
+	}
+
 	latest := c
 	latest.at = min(max(l.to, c.at), c.at+c.times[0])
 	return latest.isKilled(l) || c.isKilled(l) ||
@@ -231,6 +234,15 @@ func (c claim) isCalm() bool {
 
 	seen := slices.DeleteFunc(slices.Clone(c.reigns), func(r *reign) bool { return !c.leavesEvidence(r) })
 	return all(seen, func(r *reign) bool { return r.life.id == seen[0].life.id })
+}
+
+// hasKeptLeader checks that one reign lasts from the first incident to the end.
+func (c claim) hasKeptLeader() bool {
+	first := slices.IndexFunc(c.lines, func(line account.Line) bool { return line.BeginsIncident })
+	from := c.timeOf(c.lines[first].At)
+	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
+		return r.from <= from+c.slack && r.to >= c.at-c.slack-c.longestDelay
+	})
 }
 
 func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {

@@ -34,9 +34,10 @@ type processLife struct {
 	id       paxos.NodeID
 	disk     *memfs.Disk
 
-	startedEmpty bool // its replica started without any records, or has not started
-	stopped      bool // it has ended by itself or on request, and was not killed before that
-	lostEvents   bool // it died while its disk was stalled
+	startedEmpty bool          // its replica started without any records, or has not started
+	stopped      bool          // it has ended by itself or on request, and was not killed before that
+	lostEvents   bool          // it died while its disk was stalled
+	stalledUntil time.Duration // the end of the last disk job that waited for a stall
 	pauses       []interval
 	heardAt      [paxos.MaxNodes][]time.Duration
 	configs      []learnedConfig
@@ -107,7 +108,7 @@ func (g *groundTruth) noteEnd(p *Process) {
 
 // takeRecording copies what the flight recorder of a process has written.
 func (l *processLife) takeRecording(p *Process) {
-	l.lostEvents = p.machine.diskStalledUntil > p.world.now-time.Second
+	l.lostEvents = l.stalledUntil > max(p.world.now-time.Second, 0)
 	if p.Engine == nil {
 		return
 	}
@@ -140,6 +141,13 @@ func (l *processLife) takeRecording(p *Process) {
 func (g *groundTruth) notePause(p *Process, lasts time.Duration) {
 	if g != nil {
 		p.life.pauses = append(p.life.pauses, interval{p.world.now, p.world.now + lasts})
+	}
+}
+
+// noteDiskStall notes that a disk job of a process has to wait until the given time.
+func (g *groundTruth) noteDiskStall(p *Process, until time.Duration) {
+	if g != nil && p.life != nil {
+		p.life.stalledUntil = max(p.life.stalledUntil, until)
 	}
 }
 

@@ -109,6 +109,7 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 			m.diskStalledUntil = max(m.diskStalledUntil, w.now) + p.pendingDiskLatency
 			p.pendingDiskLatency = 0
 		}
+		w.truth.noteDiskStall(p, m.diskStalledUntil)
 		delay = max(m.diskStalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
 	case base.MachineJob:
 		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyLatency

@@ -224,6 +224,12 @@ func (ev *Events) finishLine() {
 	ev.lineBuf = append(ev.lineBuf, '}')
 }
 
+// appendUnnumberedLine finishes a line that is only for the flight recorder, and appends it to dst.
+func (ev *Events) appendUnnumberedLine(dst []byte) []byte {
+	ev.finishLine()
+	return append(append(dst, ev.lineBuf...), '\n')
+}
+
 func (ev *Events) publishLineToFeed() {
 	ev.nextEventNumber++
 	if ev.cfg.Feed != nil {

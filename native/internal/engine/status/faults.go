@@ -114,9 +114,9 @@ func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles [
 
 	if recorder := ev.flightRecorder; recorder != nil {
 		recorder.noteContacts()
-		// A quiet recorder would discard the line, so it writes it with its next mark.
-		if !recorder.quiet.isQuiet {
-			recorder.eventLines = recorder.appendMissingConfiguration(recorder.eventLines)
+		// A quiet recorder would discard the lines, so it writes them with its next mark.
+		if recorder.fileLacksState && !recorder.quiet.isQuiet {
+			recorder.eventLines = recorder.appendStandingState(recorder.eventLines)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
@@ -38,11 +39,11 @@ type Flight struct {
 	inputFileBytesLeft      int        // the same for the file of inputs
 	stateTooLargeToRecord   bool       // the replica's state is too large to record
 	hasEventFile            bool       // this process has begun a file of events
-	fileLacksMembers        bool       // the current file of events has no configuration yet
+	fileLacksState          bool       // the current file of events needs appendStandingState
 
 	quiet quietState
 
-	writeJob                   base.Job
+	writeJob, syncJob          base.Job
 	pendingBatch, writingBatch flightRecorderBatch // writingBatch belongs to the job while it runs
 }
 
@@ -52,6 +53,7 @@ type flightRecorderBatch struct {
 	fileParts      []flight.Part
 	buf            []byte // of the parts
 	flushCallbacks []func()
+	hasMark        bool // it must be synced once it is written
 }
 
 // BeginFlight starts the flight recorder, or returns nil if it is disabled. Call it after the log
@@ -84,6 +86,12 @@ func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight 
 		Kind: base.DiskJob,
 		Done: f.onRecordingWritten,
 		Work: func() { f.Store.Write(f.writingBatch.fileParts...) },
+	}
+
+	f.syncJob = base.Job{
+		Kind: base.DiskJob,
+		Done: func() error { return nil },
+		Work: f.Store.SyncEvents,
 	}
 
 	ev.flightRecorder = f
@@ -121,6 +129,7 @@ func (f *Flight) Flush(done func()) {
 	f.pendingBatch.flushCallbacks = append(f.pendingBatch.flushCallbacks, done)
 	f.nextFlushAt = 0
 	f.NoteActivity()
+	f.eventLines = f.appendStandingState(f.eventLines)
 }
 
 // Work starts writing the recorded data in the background, if a write is due. The event loop calls
@@ -153,6 +162,9 @@ func (f *Flight) isFlushDue() bool {
 func (f *Flight) onRecordingWritten() error {
 	for _, done := range f.writingBatch.flushCallbacks {
 		done()
+	}
+	if f.writingBatch.hasMark && !f.syncJob.Running() {
+		f.loopTurn.Start(&f.syncJob)
 	}
 	return nil
 }
@@ -208,7 +220,7 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 	}
 	if p.Begins {
 		// The first file of a process gets its configuration when the replica starts.
-		f.fileLacksMembers = f.hasEventFile
+		f.fileLacksState = f.hasEventFile
 		f.hasEventFile = true
 		f.eventFileBytesLeft = f.Store.FileBytes()
 	}
@@ -216,19 +228,26 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 	return true
 }
 
-// appendMissingConfiguration appends the configuration, unless the current file of events has it.
-// The file with the original event is soon deleted, and an account needs the voters to say whether
-// there was a quorum.
-func (f *Flight) appendMissingConfiguration(lines []byte) []byte {
-	if !f.fileLacksMembers || !f.replica.IsOpen() {
+// appendStandingState appends lines that repeat the configuration and the health conditions. Each
+// file gets them, and so does each fetched recording, because the files with the original events
+// are soon deleted. An account would then miss a loss of the quorum, or call a sick cluster calm.
+func (f *Flight) appendStandingState(lines []byte) []byte {
+	if !f.replica.IsOpen() {
 		return lines
 	}
-	f.fileLacksMembers = false
+	f.fileLacksState = false
 
+	ev := f.events
 	era := f.replica.Era()
-	f.events.beginConfigureLine(&era, events.Repeated)
-	f.events.finishLine()
-	return append(append(lines, f.events.lineBuf...), '\n')
+	ev.beginConfigureLine(&era, events.Repeated)
+	lines = ev.appendUnnumberedLine(lines)
+
+	for _, text := range ev.reportedFaults.healthWarnings {
+		ev.beginJSONLine(trace.Note)
+		ev.addTextField(`,"note":`, events.StillSays+text)
+		lines = ev.appendUnnumberedLine(lines)
+	}
+	return lines
 }
 
 // beginReplicaInputsFile starts a new file for the replica's recorded inputs. The file begins with

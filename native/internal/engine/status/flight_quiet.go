@@ -117,18 +117,23 @@ func (f *Flight) workQuietly() {
 
 	if now >= q.markAt {
 		q.markAt = now + paxos.Time(events.MarkInterval)
-		lines := f.appendIdleMark(f.appendMissingConfiguration(nil))
-		f.queueEvents(flight.Part{Bytes: lines, Sync: true})
+		f.queueIdleMark()
 	}
 }
 
-func (f *Flight) appendIdleMark(lines []byte) []byte {
+func (f *Flight) queueIdleMark() {
+	var lines []byte
+	if f.fileLacksState {
+		lines = f.appendStandingState(lines)
+	}
+
 	ev := f.events
 	ev.beginJSONLine(trace.Note)
 	ev.addBallotField(`,"ballot":`, liveLeaderBallot(f.replica))
 	ev.addTextField(`,"note":`, events.Idle)
-	ev.finishLine()
-	return append(append(lines, ev.lineBuf...), '\n')
+	if f.queueEvents(flight.Part{Bytes: ev.appendUnnumberedLine(lines)}) {
+		f.pendingBatch.hasMark = true
+	}
 }
 
 // queueHeldImage queues the state from which the inputs in memory can be replayed. It continues the

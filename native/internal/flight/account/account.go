@@ -59,6 +59,7 @@ type History struct {
 	byLink     map[link]spans // the same silences
 	configs    []config
 	terms      []*term
+	led        spans
 	leaderless []outage
 	noQuorum   []outage
 }
@@ -114,9 +115,9 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	if len(h.nodes) == 0 {
 		return nil
 	}
-	period := span{min(max(since, h.period.from), h.period.to), h.period.to}
+	period := span{h.firstKnownMoment(since), h.period.to}
 
-	all := h.facts()
+	all := h.facts(period.from)
 	first, _ := slices.BinarySearchFunc(all, period.from, func(f *fact, at Time) int {
 		return cmp.Compare(f.at, at)
 	})
@@ -133,6 +134,23 @@ func (h *History) Account(since Time, maxLines int) []Line {
 		lines = append(lines, Line{At: period.to, Text: text})
 	}
 	return lines
+}
+
+// firstKnownMoment returns the first time from since on about which the recordings say something.
+// The files of a node that died long ago can be much older than those of the others.
+func (h *History) firstKnownMoment(since Time) Time {
+	first := h.period.to
+	for _, n := range h.nodes {
+		for _, p := range n.processes {
+			if p.endsBy >= since {
+				first = min(first, max(p.start, since))
+			}
+		}
+	}
+	if since > h.period.from && since < first && h.serviceAt(since) != unknownService {
+		return since
+	}
+	return first
 }
 
 // node returns the node with the given number, or nil if it has no recording.

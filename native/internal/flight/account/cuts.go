@@ -13,6 +13,7 @@ type disappearance struct {
 	span
 	node      uint8
 	observers []uint8 // the nodes that have missed it
+	isOlder   bool    // it has begun before the recordings
 }
 
 // A cut describes the silences between one node and some of its peers.
@@ -47,8 +48,11 @@ func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
 
 		d := known[key{s.sender, all.from}]
 		if d == nil {
-			d = &disappearance{span: all, node: s.sender}
+			d = &disappearance{span: all, node: s.sender, isOlder: all.from == 0}
 			known[key{s.sender, all.from}] = d
+			if d.isOlder {
+				d.from = s.from
+			}
 			gone = append(gone, d)
 		}
 		if !slices.Contains(d.observers, s.receiver) {
@@ -96,9 +100,12 @@ func (h *History) disappearanceFacts(d *disappearance) []*fact {
 	if len(d.observers) == 1 && len(h.configAt(d.from).voters) > 2 {
 		view = ", as seen from " + nodeText(d.observers[0])
 	}
-	all := []*fact{
-		h.fault(d.from, disappearances, d.node, "{nodes} falls silent"+view, "{nodes} fall silent"+view),
+	onset := h.fault(d.from, disappearances, d.node, "{nodes} falls silent"+view, "{nodes} fall silent"+view)
+	if d.isOlder {
+		onset.singular = "{nodes} is already silent" + view
+		onset.plural = "{nodes} are already silent" + view
 	}
+	all := []*fact{onset}
 
 	// If its recording begins with its next start, that start has a line of its own.
 	if d.to != forever && !h.startsDuring(d.node, d.span) {

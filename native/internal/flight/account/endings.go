@@ -1,6 +1,10 @@
 package account
 
-import "github.com/synodlab/synod/native/internal/flight/events"
+import (
+	"slices"
+
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
 
 // An ending says what is known about the end of a process.
 type ending uint8
@@ -72,6 +76,8 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 		p.ending = witnessed
 	case back != forever:
 		p.ending = unwitnessed
+	case h.isHeardToTheEnd(p):
+		// The files are a copy, or the process has only just died.
 	default:
 		p.ending = endedOrCopied
 	}
@@ -88,6 +94,13 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	case endsWithTrace:
 		n.covered = append(n.covered, span{p.last, forever})
 	}
+}
+
+// isHeardToTheEnd reports whether the recording of a running node ends before it could have missed
+// even one heartbeat of a process.
+func (h *History) isHeardToTheEnd(p *process) bool {
+	hasRunningNode := slices.ContainsFunc(h.nodes, func(n *node) bool { return !n.Dead })
+	return hasRunningNode && h.period.to-p.endsAt < h.patience/2
 }
 
 // latestEnd returns the time by which a process would have recorded another event.
@@ -170,8 +183,13 @@ func (h *History) isEndWitnessed(n *node, p *process, next Time) bool {
 		return false
 	}
 	alive := p.endsAt
-	listening := span{alive, min(alive+h.patience, next)}
 	for _, observer := range h.nodes {
+		listening := span{alive, min(alive+h.patience, next)}
+		// A node whose connections are refused gives up on its leader at once.
+		if next == forever && n.Dead && !observer.Dead {
+			listening.to = min(listening.to, observer.firstPromiseAfter(alive))
+		}
+
 		heard := observer.deliveriesDuring(n.Node, span{alive - h.patience, listening.to})
 		isAwake := len(observer.pauses.overlapping(listening)) == 0
 		if len(heard) > 0 && isAwake && observer.watched.includes(listening) {

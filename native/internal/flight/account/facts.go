@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
@@ -82,15 +81,15 @@ func (h *History) comeback(at Time, t topic, id uint8, singular, plural string) 
 	return &fact{at: at, topic: t, nodes: []uint8{id}, singular: singular, plural: plural}
 }
 
-// facts returns all facts, in the order of their times.
-func (h *History) facts() []*fact {
+// facts returns all facts, in the order of their times. The account will begin at since.
+func (h *History) facts(since Time) []*fact {
 	all := slices.Concat(h.silenceFacts(), h.leaderFacts(), h.quorumFacts(), h.membershipFacts())
 	for _, n := range h.nodes {
 		all = append(all, h.pauseFacts(n)...)
 		for i, p := range n.processes {
 			all = append(all, h.startFacts(n, p, i > 0)...)
 			all = append(all, h.endFacts(n, p)...)
-			all = append(all, reportFacts(n, p)...)
+			all = append(all, reportFacts(n, p, since)...)
 		}
 	}
 
@@ -152,7 +151,8 @@ func (h *History) startFacts(n *node, p *process, followsAnother bool) []*fact {
 		return nil
 	case p.beginning == beganEmpty && h.isFounding(p.start):
 		f = h.comeback(p.start, emptyStarts, n.Node,
-			"{nodes} starts without any data", "{nodes} start without any data")
+			"{nodes} starts without any data, as in a new cluster",
+			"{nodes} start without any data, as in a new cluster")
 	case p.beginning == beganEmpty:
 		f = h.comeback(p.start, emptyStarts, n.Node,
 			"{nodes} starts without any data, as on a new disk",
@@ -180,9 +180,9 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 	case p.endsBy == forever:
 		how += ", at this time or later"
 	case n.processAt(p.endsBy) != p:
-		how += ", at some time between now and the next start"
+		how += ", at this time or later, but before the next start"
 	default:
-		how += ", at some time between now and {by}"
+		how += ", at this time or later, but by {by}"
 	}
 
 	var f *fact
@@ -227,25 +227,27 @@ func (h *History) pauseFacts(n *node) (all []*fact) {
 	return all
 }
 
-// reportFacts returns the health conditions of a process, without their advice.
-func reportFacts(n *node, p *process) (all []*fact) {
+// reportFacts returns the health conditions of a process. A node repeats a condition whenever one
+// of its details changes, but it is listed again only after a long time, or from since on.
+func reportFacts(n *node, p *process, since Time) (all []*fact) {
 	listedAt := map[string]Time{}
 	for i := range p.events {
 		e := &p.events[i]
-		message, isReport := strings.CutPrefix(n.Note(e), events.Says)
-		if e.Kind != trace.Note || !isReport {
+		message, isNew := strings.CutPrefix(n.Note(e), events.Says)
+		message, persists := strings.CutPrefix(message, events.StillSays)
+		if !isNew && !persists {
 			continue
 		}
-		message, _, _ = strings.Cut(message, "; ")
 
-		// A node repeats a condition whenever one of its details changes.
-		key := gistOf(message)
-		if at, isListed := listedAt[key]; isListed && e.At-at < repeatedReportTime {
+		message = withoutAdvice(message)
+		at, isListed := listedAt[gistOf(message)]
+		isVisible := isListed && (at >= since || e.At < since)
+		if isVisible && (persists || e.At-at < repeatedReportTime) {
 			continue
 		}
-		listedAt[key] = e.At
+		listedAt[gistOf(message)] = e.At
 
-		all = append(all, &fact{
+		f := &fact{
 			at:        e.At,
 			topic:     reports,
 			nodes:     []uint8{n.Node},
@@ -253,9 +255,25 @@ func reportFacts(n *node, p *process) (all []*fact) {
 			plural:    "{nodes} report ",
 			quotation: quote(message),
 			isFault:   true,
-		})
+		}
+		if persists {
+			f.singular = "{nodes} still reports "
+			f.plural = "{nodes} still report "
+		}
+		all = append(all, f)
 	}
 	return all
+}
+
+// withoutAdvice cuts a health condition at the semicolon before its remedy. A remedy is in the
+// imperative, so a part that begins with "this" still belongs to the description.
+func withoutAdvice(message string) string {
+	parts := strings.Split(message, "; ")
+	end := 1
+	for end < len(parts) && strings.HasPrefix(parts[end], "this ") {
+		end++
+	}
+	return strings.Join(parts[:end], "; ")
 }
 
 // gistOf returns the first words of a message, without any numbers other than those of nodes.

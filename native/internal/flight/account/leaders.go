@@ -9,18 +9,19 @@ import (
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
-// maxElectionTime is the longest time from a Prepare to a new leader's first message for which that
-// message still dates the election.
+// maxElectionTime is the longest time from a heartbeat of a candidate to its first one as the leader
+// for which the latter still dates the election.
 const maxElectionTime = events.Second
 
 // A term is the time in which a node leads with one ballot.
 type term struct {
 	span
-	ballot     events.Ballot
-	isDated    bool  // it began at its from, rather than at some time before that
-	stepsDown  bool  // the leader has recorded the end of the term
-	successor  uint8 // the node that the leader has told to take over, or 0
-	preparedAt Time  // when a node last received the ballot's Prepare before the term
+	ballot    events.Ballot
+	isDated   bool  // it began at its from, rather than at some time before that
+	stepsDown bool  // the leader has recorded the end of the term
+	successor uint8 // the node that the leader has told to take over, or 0
+	// notYetAt is the last time before the term at which a heartbeat shows its node not to lead.
+	notYetAt Time
 	// process is the leader's, if its recording ends during the term.
 	process *process
 }
@@ -75,7 +76,7 @@ func (h *History) findTerms() {
 			h.terms[last].to = t.from
 			h.terms[last].successor = 0 // any hand-over came too late
 		}
-		t.isDated = t.isDated || (t.preparedAt != 0 && t.from-t.preparedAt < maxElectionTime)
+		t.isDated = t.isDated || (t.notYetAt != 0 && t.from-t.notYetAt < maxElectionTime)
 		h.terms = append(h.terms, t)
 	}
 
@@ -140,6 +141,7 @@ func successorOf(before []events.Event, at Time, old events.Ballot) (successor u
 
 // addTermsOfPeers adds what a node has seen of other leaders.
 func (n *node) addTermsOfPeers(all termsByBallot) {
+	var lastBeatAt [256]Time
 	for i := range n.Events {
 		e := &n.Events[i]
 		isFromOwner := e.Kind == trace.Deliver && e.Ballot.Owner() == e.Peer
@@ -148,15 +150,18 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 		case n.IsMark(e):
 			all.see(e.Ballot, e.At)
 		case !isFromOwner || n.mayHaveWaited(e):
-		case e.IsPrepare:
-			if t := all.of(e.Ballot); e.At <= t.from {
-				t.preparedAt = max(t.preparedAt, e.At)
-			}
 		case !isSendUnrecorded(e):
 			// The leader's own recording has the exact time.
 		case e.IsBeat || all.of(e.Ballot).from < e.At:
 			// Other messages prolong a term, because they can get through while heartbeats do not.
-			all.see(e.Ballot, e.At)
+			t := all.see(e.Ballot, e.At)
+			if t.from == e.At {
+				t.notYetAt = lastBeatAt[e.Peer]
+			}
+		}
+
+		if e.Kind == trace.Deliver && e.IsBeat && !isFromOwner {
+			lastBeatAt[e.Peer] = e.At
 		}
 	}
 }

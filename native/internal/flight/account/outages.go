@@ -40,10 +40,12 @@ func (h *History) findOutages() {
 		switch last := len(h.leaderless) - 1; {
 		case now == led:
 			ledUntil = s.to
+			h.led = append(h.led, s)
 		case now >= leaderless && ledUntil != 0:
 			h.leaderless[last].longest = s.to - ledUntil
 		}
 	}
+	h.led = unite(h.led)
 }
 
 // extend adds a span to a list of outages, if its service is at least as bad as theirs.

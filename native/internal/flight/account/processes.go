@@ -155,7 +155,8 @@ func (n *node) findGaps(p *process) {
 		gap := span{previous.At, e.At}
 		switch {
 		case e.Kind == trace.Note && n.Note(e) == events.Wakes:
-			if length, err := time.ParseDuration(n.Value(e)); err == nil {
+			// Little remains of a gap that was a step of the clock.
+			if length, err := time.ParseDuration(n.Value(e)); err == nil && events.TimeOf(length) > minPatience {
 				n.pauses = append(n.pauses, span{max(e.At-events.TimeOf(length), p.start), e.At})
 			}
 		case gap.length() <= p.patience:
@@ -207,6 +208,16 @@ func (p *process) beatsWithin(i int, limit Time) bool {
 // pause, and shows nothing about the present.
 func (n *node) mayHaveWaited(delivery *events.Event) bool {
 	return len(n.pauses.overlapping(span{delivery.At - minPatience, delivery.At + 1})) > 0
+}
+
+// firstPromiseAfter returns when the node next takes part in an election, or forever.
+func (n *node) firstPromiseAfter(at Time) Time {
+	for i := range n.Events {
+		if e := &n.Events[i]; e.Kind == trace.Promise && e.At > at {
+			return e.At
+		}
+	}
+	return forever
 }
 
 // deliveriesDuring returns the messages that arrived from a peer during a span.

@@ -112,7 +112,17 @@ func (h *History) outcome(period span, facts []*fact) string {
 		}
 		state = slices.Insert(state, 0, clause)
 	}
-	return when + clausesText(state) + "."
+
+	text := when + clausesText(state) + "."
+	first := slices.IndexFunc(facts, func(f *fact) bool { return f.isFault })
+	if first >= 0 && h.hasOneWorkingLeader(span{facts[first].at - 1, period.to}) {
+		text += " The leader has kept working throughout."
+	}
+	return text
+}
+
+func (h *History) hasOneWorkingLeader(during span) bool {
+	return h.led.includes(during) && h.termAt(during.from) == h.termAt(during.to)
 }
 
 // missingRecordings names the nodes that take part in a period, but have no recording.
@@ -138,11 +148,10 @@ func (h *History) missingRecordings(period span) string {
 	if len(nodes) == 0 {
 		return ""
 	}
-	return sentence(nodesText(nodes, 0)+pick(nodes, " has", " have")+
-		" no recording here, so the account cannot tell a crash from a network cut there") +
-		pick(nodes, " To add it, pass its data directory, or copies of its flight-* files,",
-			" To add them, pass their data directories, or copies of their flight-* files,") +
-		" to `synod trace`."
+	return fmt.Sprintf(pick(nodes,
+		"The recording of %s is missing, so the trace shows only what its peers heard. To add it, pass its data directory, or copies of its flight-* files, to `synod trace`.",
+		"The recordings of %s are missing, so the trace shows only what their peers heard. To add them, pass their data directories, or copies of their flight-* files, to `synod trace`."),
+		nodesText(nodes, 0))
 }
 
 // clockRemark says how the clocks of the nodes differ, if they do.
@@ -160,6 +169,19 @@ func (h *History) clockRemark(period span) string {
 	if len(offsets) > 0 {
 		sentences = append(sentences, "The nodes' clocks disagree. All times are by the clock of "+
 			nodeText(h.nodes[0].Node)+", while "+clausesText(offsets)+".")
+	}
+
+	for _, step := range h.clocks.Steps {
+		if step.At >= period.from {
+			direction := " forward"
+			if step.By < 0 {
+				direction = " back"
+			}
+			sentences = append(sentences, "The clock of "+nodeText(step.Node)+" was set"+direction+" by about "+
+				durationText(max(step.By, -step.By))+" at "+clockFor(period)(step.At)+
+				", and its earlier times are moved to match.")
+			break
+		}
 	}
 
 	for _, c := range h.clocks.Changes {

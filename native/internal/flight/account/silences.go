@@ -26,6 +26,7 @@ type silence struct {
 func (h *History) findSilences() {
 	h.byLink = map[link]spans{}
 	for _, n := range h.nodes {
+		h.findInitialSilences(n)
 		suspicions := n.suspicions()
 		for _, peer := range slices.Sorted(maps.Keys(suspicions)) {
 			h.findSilencesOfLink(n, peer, unite(suspicions[peer]))
@@ -69,17 +70,61 @@ func (h *History) findSilencesOfLink(n *node, peer uint8, suspected spans) {
 		if !h.lacksHeartbeats(n, s.span) || len(suspected.overlapping(s.span)) == 0 {
 			continue
 		}
+		h.addSilence(n, s)
+	}
+}
 
-		covered, _ := n.covered.around(s.from)
-		known := min(covered.to, h.removalOf(peer, s.from), h.removalOf(n.Node, s.from))
-		if known < s.to {
-			s.to = known
-			s.heals = false
+// findInitialSilences finds the voters that a node does not hear from the start of its recording on,
+// although it keeps sending them heartbeats. Its suspicion may be in a file that is long deleted.
+func (h *History) findInitialSilences(n *node) {
+	type unanswered struct {
+		span
+		beats int
+	}
+	byPeer := map[uint8]*unanswered{}
+	for i := range n.Events {
+		e := &n.Events[i]
+		if e.Kind != trace.Send || !e.IsBeat {
+			continue
 		}
-		if s.length() > h.patience {
-			h.silences = append(h.silences, s)
-			h.byLink[l] = append(h.byLink[l], s.span)
+
+		u := byPeer[e.Peer]
+		if u == nil {
+			u = &unanswered{span: span{e.At, forever}}
+			if heard := n.deliveries[e.Peer]; len(heard) > 0 {
+				u.to = heard[0].At
+			}
+			byPeer[e.Peer] = u
 		}
+		if e.At < u.to {
+			u.beats++
+		}
+	}
+
+	for _, peer := range slices.Sorted(maps.Keys(byPeer)) {
+		u := byPeer[peer]
+		waiting := span{u.from, u.from + h.patience + reconnectTime}
+		voters := h.configAt(u.from).voters
+		// A node that is still joining can have old voters, or be refused by the new ones.
+		areVoters := slices.Contains(voters, peer) && slices.Contains(voters, n.Node)
+		if u.to > waiting.to && u.beats > 2*patienceInBeats && n.watched.includes(waiting) && areVoters {
+			h.addSilence(n, silence{link{peer, n.Node}, u.span, u.to != forever})
+		}
+	}
+}
+
+// addSilence adds the part of a silence that its receiver's recording covers, and in which both
+// nodes are members.
+func (h *History) addSilence(receiver *node, s silence) {
+	covered, _ := receiver.covered.around(s.from)
+	known := min(covered.to, h.removalOf(s.sender, s.from), h.removalOf(s.receiver, s.from))
+	if known < s.to {
+		s.to = known
+		s.heals = false
+	}
+	if s.length() > h.patience {
+		h.silences = append(h.silences, s)
+		h.byLink[s.link] = append(h.byLink[s.link], s.span)
 	}
 }
 

@@ -99,14 +99,16 @@ func parseConfig(voters, quorums string) (c config, ok bool) {
 	return c, c.smallest > 0 && len(c.voters) > 0
 }
 
-// guessConfig takes every node that has sent a message for a voter. It assumes that a leader works
+// guessConfig takes every node that sends or gets heartbeats for a voter. It assumes that a leader works
 // as long as it has any follower, because some of those nodes may have no vote.
 func (h *History) guessConfig() config {
 	known := map[uint8]bool{}
 	for _, n := range h.nodes {
 		known[n.Node] = true
-		for peer := range n.deliveries {
-			known[peer] = true
+		for i := range n.Events {
+			if e := &n.Events[i]; e.IsBeat {
+				known[e.Peer] = true
+			}
 		}
 	}
 	return config{

@@ -13,7 +13,9 @@ type Clocks struct {
 	// Uncompared lists the nodes whose recordings share no message with the first node's, not even
 	// through a third node.
 	Uncompared []uint8
-	// Changes lists the moments at which the difference between two clocks has changed.
+	// Steps lists the settings of a clock that Align has undone.
+	Steps []Step
+	// Changes lists the moments at which the difference between two clocks has changed otherwise.
 	Changes []ClockChange
 }
 
@@ -43,8 +45,59 @@ func (c crossing) delay() Time { return c.delivery.At - c.sentAt }
 // the difference between the shortest apparent delays in the two directions. Package trace merges
 // live nodes by the same rule, but sees only the period of the trace. A node that died while it was
 // idle may have recorded its last message hours before that.
-func Align(streams []*Stream) (clocks Clocks) {
+func Align(streams []*Stream) Clocks {
+	var steps []Step
+	for _, s := range streams {
+		steps = append(steps, s.undoBackwardSteps()...)
+	}
+
 	crossings := findCrossings(streams)
+	clocks := estimateOffsets(streams, crossings)
+	// Only the peers can tell a step forward from a pause. Allow for one at each node.
+	for range streams {
+		step, found := undoForwardStep(streams, clocks.Changes)
+		if !found {
+			break
+		}
+		steps = append(steps, step)
+		crossings = findCrossings(streams)
+		clocks = estimateOffsets(streams, crossings)
+	}
+
+	for _, s := range streams {
+		for i := range s.Events {
+			s.Events[i].At -= s.Ahead
+		}
+		for _, step := range steps {
+			if step.Node == s.Node {
+				clocks.Steps = append(clocks.Steps, Step{s.Node, step.At - s.Ahead, step.By})
+			}
+		}
+	}
+
+	for from, sender := range streams {
+		for _, c := range slices.Concat(crossings[from]...) {
+			delay := c.delivery.At - (c.sentAt - sender.Ahead)
+			c.delivery.Delay = uint32(min(max(delay/Millisecond, 0), math.MaxUint32-1)) + 1
+		}
+	}
+	return clocks
+}
+
+func undoForwardStep(streams []*Stream, changes []ClockChange) (step Step, found bool) {
+	for _, c := range changes {
+		for _, s := range streams {
+			if !found && slices.Contains(c.Nodes[:], s.Node) {
+				step, found = s.undoForwardStep(c.By)
+			}
+		}
+	}
+	return step, found
+}
+
+// estimateOffsets sets the Ahead of each stream. It starts at the first, and visits every node that
+// has exchanged a message with one that it has visited.
+func estimateOffsets(streams []*Stream, crossings [][][]crossing) (clocks Clocks) {
 	placed := make([]bool, len(streams))
 	for first := range streams {
 		if placed[first] {
@@ -74,20 +127,6 @@ func Align(streams []*Stream) (clocks Clocks) {
 			}
 		}
 	}
-
-	for _, s := range streams {
-		for i := range s.Events {
-			s.Events[i].At -= s.Ahead
-		}
-	}
-	for from := range streams {
-		for to := range streams {
-			for _, c := range crossings[from][to] {
-				delay := c.delivery.At - (c.sentAt - streams[from].Ahead)
-				c.delivery.Delay = uint32(min(max(delay/Millisecond, 0), math.MaxUint32-1)) + 1
-			}
-		}
-	}
 	return clocks
 }
 
@@ -99,7 +138,14 @@ func findCrossings(streams []*Stream) [][][]crossing {
 	for from, sender := range streams {
 		clear(sends)
 		for i := range sender.Events {
-			if e := &sender.Events[i]; e.Kind == trace.Send {
+			e := &sender.Events[i]
+			if e.Kind != trace.Send {
+				continue
+			}
+			// Two processes of a node can use the same ID, which then identifies neither message.
+			if _, isTaken := sends[e.ID]; isTaken {
+				sends[e.ID] = nil
+			} else {
 				sends[e.ID] = e
 			}
 		}
@@ -111,7 +157,6 @@ func findCrossings(streams []*Stream) [][][]crossing {
 				if e.Kind != trace.Deliver || e.Peer != sender.Node {
 					continue
 				}
-				// Two processes of a node can use the same ID, so compare the messages too.
 				send := sends[e.ID]
 				isSame := send != nil && send.Peer == receiver.Node &&
 					send.Ballot == e.Ballot && send.IsBeat == e.IsBeat
@@ -151,10 +196,12 @@ func compare(there, back []crossing) (ahead Time, change ClockChange) {
 		roundTrip := shortest[0] + shortest[1]
 		if roundTrip >= 0 {
 			recent = shortest
-		} else if change.By < minClockChange {
-			change.At = s.at
-			change.By = -roundTrip
+			continue
 		}
+		if change.By < minClockChange {
+			change.At = s.at
+		}
+		change.By = -roundTrip
 	}
 
 	// With messages in only one direction, assume that the quickest of them took no time.

@@ -25,6 +25,8 @@ const (
 	Stops = "stops"
 	// Says is followed by a health condition that has just begun.
 	Says = "says: "
+	// StillSays is followed by a health condition that persists.
+	StillSays = "still says: "
 	// Wakes is the first event after the node has not run for a while. Its value is that duration.
 	Wakes = "wakes after a gap of"
 	// Idle marks that the recorder is leaving out heartbeats. Its ballot is the leader's. It is
@@ -72,10 +74,9 @@ type Event struct {
 	offset uint32 // of the line in the recording
 	texts  uint32 // 1 + an index into Stream.texts, or 0
 
-	Kind      trace.Kind
-	IsPrepare bool
-	IsBeat    bool  // the message is a heartbeat
-	Peer      uint8 // the other end of a message, or the node that a note is about
+	Kind   trace.Kind
+	IsBeat bool  // the message is a heartbeat
+	Peer   uint8 // the other end of a message, or the node that a note is about
 }
 
 // A Stream holds the events of one node, in the order of its files.
@@ -86,8 +87,9 @@ type Stream struct {
 	// Ahead is the offset of the node's clock, which Align has subtracted from the events' times.
 	Ahead Time
 
-	lines []byte
-	texts []texts
+	hasSteps bool // Align has moved the events before a step of the clock
+	lines    []byte
+	texts    []texts
 }
 
 // texts holds the fields that are kept only for notes and configurations.
@@ -110,16 +112,15 @@ func Parse(lines []byte) *Stream {
 
 func (s *Stream) add(f *fields, offset int) {
 	e := Event{
-		At:        Time(parseNumber(f.At)),
-		Ballot:    parseBallot(f.Ballot),
-		Number:    uint32(parseNumber(f.Event)),
-		ID:        uint32(parseNumber(f.ID)),
-		Every:     uint32(parseNumber(f.Every)),
-		Kind:      kindsByName[string(f.Kind)],
-		Peer:      parseNode(f.To),
-		IsPrepare: string(f.Message) == "prepare",
-		IsBeat:    string(f.Message) == "beat",
-		offset:    uint32(offset),
+		At:     Time(parseNumber(f.At)),
+		Ballot: parseBallot(f.Ballot),
+		Number: uint32(parseNumber(f.Event)),
+		ID:     uint32(parseNumber(f.ID)),
+		Every:  uint32(parseNumber(f.Every)),
+		Kind:   kindsByName[string(f.Kind)],
+		Peer:   parseNode(f.To),
+		IsBeat: string(f.Message) == "beat",
+		offset: uint32(offset),
 	}
 
 	switch e.Kind {
@@ -163,9 +164,13 @@ func (s *Stream) Value(e *Event) string {
 // IsMark reports whether an event is an Idle mark.
 func (s *Stream) IsMark(e *Event) bool { return e.Kind == trace.Note && s.Note(e) == Idle }
 
-// IsBookkeeping reports whether an event is about the recording rather than about its node.
+// IsBookkeeping reports whether an event only repeats the state of its node.
 func (s *Stream) IsBookkeeping(e *Event) bool {
-	return s.IsMark(e) || (e.Kind == trace.Configure && strings.HasSuffix(s.Note(e), Repeated))
+	note := s.Note(e)
+	if e.Kind == trace.Configure {
+		return strings.HasSuffix(note, Repeated)
+	}
+	return note == Idle || strings.HasPrefix(note, StillSays)
 }
 
 // BeginsProcess reports whether an event is the first of a process.
@@ -176,7 +181,7 @@ func (s *Stream) BeginsProcess(e *Event) bool {
 // AppendLine appends the line of an event, with the time that the event has now.
 func (s *Stream) AppendLine(dst []byte, e *Event) []byte {
 	line, _, _ := bytes.Cut(s.lines[e.offset:], []byte("\n"))
-	if s.Ahead == 0 {
+	if s.Ahead == 0 && !s.hasSteps {
 		return append(append(dst, line...), '\n')
 	}
 

@@ -66,10 +66,11 @@ func TestClockIsCorrectedOnlyIfAMessageArrivesTooEarly(t *testing.T) {
 	}
 }
 
+// Release 0.10 leaves no note by which a step forward could be undone.
 func TestClockThatWasSetIsReportedAndKeepsItsNewestOffset(t *testing.T) {
 	streams := exchange(20, func(second int) Time {
 		if second < 10 {
-			return 4 * Second
+			return -4 * Second
 		}
 		return 0
 	})
