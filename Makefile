@@ -11,7 +11,8 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 # All builds and tests use the same flags, so that each library is compiled only once. The tests skip
 # vet because `make lint` runs it, and no program here needs debug information.
 export CGO_ENABLED := 0
-export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off -vet=off -gcflags=all=-dwarf=false
+your_goflags := $(shell go env GOFLAGS)
+export GOFLAGS := $(your_goflags) -trimpath -pgo=off -vet=off -gcflags=all=-dwarf=false
 # Collecting garbage less often saves a fifth of the compiler's time. The tests keep their own GOGC.
 GOFLAGS += '-toolexec=env GOGC=400'
 # A program that is built with -trimpath needs this to find Go's sources.
@@ -76,6 +77,8 @@ locks:
 	@go build $(stamp) $(lean) -o bin/locks ./native/examples/locks
 
 ## worker: serve the same lock service from three Durable Objects in workerd; PORT sets the port
+# A copy of the Worker is built without our flags, and would otherwise compile everything again.
+worker: GOFLAGS := $(your_goflags)
 worker:
 	@go version >/dev/null || { echo "Install Go first; go.mod names the version."; exit 1; }
 	@$(has_node) || { echo "Install Node 20 or later, and npm, first."; exit 1; }

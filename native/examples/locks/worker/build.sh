@@ -1,5 +1,6 @@
 # Builds the Worker's two Go programs, and Synod's npm package. Run it in this folder.
 set -eu
+export CGO_ENABLED=0
 
 # This command empties the folder build, so it comes first.
 go run github.com/syumai/workers/cmd/workers-assets-gen -mode=go

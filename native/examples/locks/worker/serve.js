@@ -125,7 +125,7 @@ try {
   await checkAvailable(port);
   const workerd = installWorkerd();
 
-  console.log("Building the Worker. The first build takes a minute or two.");
+  console.log("Building the Worker. The first build takes about two minutes on two cores.");
   run("sh", "build.sh");
 
   // Another server may have started during the build.
