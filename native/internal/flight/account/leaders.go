@@ -141,7 +141,7 @@ func successorOf(before []events.Event, at Time, old events.Ballot) (successor u
 
 // addTermsOfPeers adds what a node has seen of other leaders.
 func (n *node) addTermsOfPeers(all termsByBallot) {
-	var lastBeatAt [256]Time
+	var peers [256]candidacy
 	for i := range n.Events {
 		e := &n.Events[i]
 		isFromOwner := e.Kind == trace.Deliver && e.Ballot.Owner() == e.Peer
@@ -156,13 +156,31 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 			// Other messages prolong a term, because they can get through while heartbeats do not.
 			t := all.see(e.Ballot, e.At)
 			if t.from == e.At {
-				t.notYetAt = lastBeatAt[e.Peer]
+				t.notYetAt = peers[e.Peer].notLeadingAt
 			}
 		}
 
 		if e.Kind == trace.Deliver && e.IsBeat && !isFromOwner {
-			lastBeatAt[e.Peer] = e.At
+			peers[e.Peer].noteHeartbeat(e.At)
 		}
+	}
+}
+
+// A candidacy follows the heartbeats in which a peer does not claim to lead.
+type candidacy struct {
+	steadySince, lastAt Time
+	notLeadingAt        Time // the last such heartbeat that was certainly fresh
+}
+
+// noteHeartbeat distrusts the first heartbeats after a gap, which may have been held up for long.
+func (c *candidacy) noteHeartbeat(at Time) {
+	const burst = 20 * events.Millisecond
+	if at-c.lastAt > maxElectionTime {
+		c.steadySince = at
+	}
+	c.lastAt = at
+	if at-c.steadySince > burst {
+		c.notLeadingAt = at
 	}
 }
 
@@ -203,15 +221,8 @@ func (h *History) leaderFollowedBy(id uint8, back Time) uint8 {
 		return 0
 	}
 
-	first, _ := slices.BinarySearchFunc(p.events, back, func(e events.Event, at Time) int {
-		return cmp.Compare(e.At, at)
-	})
-	until := min(n.readyAfter(back), t.to)
 	hasHeardLeader := false
-	for _, e := range p.events[first:] {
-		if e.At > until {
-			break
-		}
+	for _, e := range p.eventsDuring(span{back, min(n.readyAfter(back), t.to)}) {
 		// A node that has been away still names its old leader, so wait for that leader's message.
 		isFromLeader := e.Kind == trace.Deliver && e.Ballot == t.ballot && e.Peer == t.leader()
 		if isFromLeader && e.IsBeat && !n.mayHaveWaited(&e) {

@@ -171,7 +171,7 @@ func (n *node) findGaps(p *process) {
 				n.covered = append(n.covered, span{coveredFrom, gap.from + 1})
 				coveredFrom = gap.to
 			}
-		case p.beats && p.firstSend <= gap.from && p.beatsWithin(i, p.patience):
+		case p.beats && p.firstSend <= gap.from && p.beatsDuring(span{e.At, e.At + p.patience}):
 			n.pauses = append(n.pauses, gap)
 		}
 
@@ -191,17 +191,19 @@ func (n *node) noteSampling(s span) {
 	}
 }
 
-// beatsWithin reports whether the process sends a heartbeat soon after its event i.
-func (p *process) beatsWithin(i int, limit Time) bool {
-	for _, e := range p.events[i:] {
-		if e.At > p.events[i].At+limit {
-			break
-		}
-		if e.Kind == trace.Send && e.IsBeat {
-			return true
-		}
-	}
-	return false
+// eventsDuring returns the events of the process in a span.
+func (p *process) eventsDuring(s span) []events.Event {
+	byTime := func(e events.Event, at Time) int { return cmp.Compare(e.At, at) }
+	first, _ := slices.BinarySearchFunc(p.events, s.from, byTime)
+	end, _ := slices.BinarySearchFunc(p.events, s.to, byTime)
+	return p.events[first:max(first, end)]
+}
+
+// beatsDuring reports whether the process sends a heartbeat in a span.
+func (p *process) beatsDuring(s span) bool {
+	return slices.ContainsFunc(p.eventsDuring(s), func(e events.Event) bool {
+		return e.Kind == trace.Send && e.IsBeat
+	})
 }
 
 // mayHaveWaited reports whether a message was read just after a pause. It may then be as old as the

@@ -164,7 +164,8 @@ func (h *History) unexplainedSilences() (rest []silence) {
 		}
 
 		for _, part := range s.without(unite(explained)) {
-			if part.length() > h.patience && part.from+h.patience <= h.period.to {
+			onset := span{part.from, part.from + h.patience}
+			if onset.to < part.to && onset.to <= h.period.to && !h.withholdsHeartbeats(s.sender, onset) {
 				rest = append(rest, silence{s.link, part, s.heals && part.to == s.to})
 			}
 		}
@@ -172,6 +173,17 @@ func (h *History) unexplainedSilences() (rest []silence) {
 
 	slices.SortStableFunc(rest, func(a, b silence) int { return cmp.Compare(a.from, b.from) })
 	return rest
+}
+
+// withholdsHeartbeats reports whether a node's recording shows that it sends no heartbeats during a
+// span, as while it repairs its log. The network is not to blame for its silence then.
+func (h *History) withholdsHeartbeats(id uint8, during span) bool {
+	n := h.node(id)
+	if n == nil || !n.watched.includes(during) || len(n.sampled.overlapping(during)) > 0 {
+		return false
+	}
+	p := n.processAt(during.from)
+	return p != nil && !p.beatsDuring(during)
 }
 
 // readyAfter returns when a node that has returned at the given time should be heard again. A new
