@@ -118,8 +118,9 @@ func prepareStaticHosting(out, source string, urls siteAddresses) error {
 var versionedURLPattern = regexp.MustCompile(
 	`"(main\.js|style\.css|article\.js|article\.css)(\?v=[0-9a-f]+)?"`)
 
-// staticImportPattern matches the chunks that main.js imports statically.
-var staticImportPattern = regexp.MustCompile(`from"\./(chunk-[\w-]+\.js)"`)
+// staticImportPattern matches the chunks that main.js imports statically. An import that binds no
+// name has no `from`.
+var staticImportPattern = regexp.MustCompile(`(?:from|import)"\./(chunk-[\w-]+\.js)"`)
 
 // preloadLinks returns the link elements that make the browser fetch main.js's imports in parallel.
 func preloadLinks(out string) (head string, err error) {

@@ -9,6 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+func TestEveryStaticImportIsPreloaded(t *testing.T) {
+	const script = `import{a}from"./chunk-A.js";import"./chunk-B.js";import("./chunk-later-C.js")`
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.js"), []byte(script), 0o644))
+
+	head, err := preloadLinks(dir)
+	require.NoError(t, err)
+	require.Equal(t, []string{"chunk-A.js", "chunk-B.js"},
+		regexp.MustCompile(`chunk-[\w-]+\.js`).FindAllString(head, -1))
+}
+
 func TestAssetURLsAndServiceWorkerShareOneCacheVersion(t *testing.T) {
 	files := map[string]string{
 		indexFile: `<head><link href="style.css"></head><script src="main.js"></script>`,
