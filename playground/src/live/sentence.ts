@@ -12,8 +12,8 @@ type Sentences = [sentence: string, detail: string];
 
 /** Makes a label that quotes a key or a value fit for display. */
 export function printable(label: string): string {
-  // A new cluster's log begins with this entry, which would not fit into its slot.
-  const short = label.replace(/^raise the (feature level) to (\d+)$/, "$1 $2");
+  // A new cluster's log begins with this entry, so it is the first one that a newcomer sees.
+  const short = label.replace(/^raise the feature level to \d+$/, "cluster setup");
   // Keys and values can hold any bytes, including some that would reorder the text around them.
   return shorten(short.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "\ufffd"), LONGEST_LABEL);
 }

@@ -62,3 +62,7 @@ test("skipping the messages of a stopped node leaves the later ones to be replay
 test("a binary value cannot break or reorder the sentence around it", () => {
   assert.equal(printable("k=a\0\n\u202eb"), "k=a\ufffd\ufffd\ufffdb");
 });
+
+test("the first entry of a new cluster has a label that needs no explanation", () => {
+  assert.equal(printable("raise the feature level to 4"), "cluster setup");
+});
