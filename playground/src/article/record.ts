@@ -133,7 +133,7 @@ export class Recorder {
     run.onMissingState = (history) => missing.push(history);
     clusterAt(moment);
     for (const history of missing) run.learnState(history, await core.stateText(history));
-    const ballots = withoutNodes(ballotsOf(trace, position, 0), hidden, describe!);
+    const ballots = withoutNodes(ballotsOf(trace, describe!, position, 0), hidden, describe!);
     return {
       cluster: conceal(clusterAt(moment), hidden),
       caption: withFullStop(moment.narrator.sentence(position - 1)),

@@ -47,6 +47,10 @@ const bySlot = new EventIndex((trace, i) => {
   return trace.kind(i) === Kind.Promise ? "all" : slotAt(trace, i);
 });
 
+const configurations = new EventIndex((trace, i) =>
+  trace.kind(i) === Kind.Configure && trace.slot(i) !== NO_NUMBER ? "all" : undefined,
+);
+
 /** Returns the slots in which a value was accepted, or [0] if the protocol has no log. */
 export function slotsOf(trace: Trace, position: number): number[] {
   const slots = accepts.keys(trace, position);
@@ -62,6 +66,7 @@ export function slotAt(trace: Trace, i: number): number {
 /** Returns the ballots of one slot after `position` events. A promise applies to all slots. */
 export function ballotsOf(
   trace: Trace,
+  describe: Describe,
   position: number,
   slot: number,
   { rejections = false } = {},
@@ -80,6 +85,12 @@ export function ballotsOf(
     votes.set(trace.node(i), found);
     return found;
   };
+  const isMember = membersOf(trace, describe, position, slot);
+  const votesFor = ({ votes }: Ballot, value: string): number =>
+    [...votes].filter(([node, { accepted }]) => isMember(node) && accepted.has(value)).length;
+  // The trace marks only the vote that first chooses a value. That vote shows the size of the
+  // slot's quorum, whatever the protocol's options are.
+  let quorum = Infinity;
   const events = bySlot.find(trace, "all", position).concat(bySlot.find(trace, slot, position));
   for (const i of events.sort((a, b) => a - b)) {
     const kind = trace.kind(i);
@@ -90,7 +101,9 @@ export function ballotsOf(
       vote(i).accepted.set(trace.value(i), i);
       const b = row(trace.ballot(i));
       b.proposes.add(trace.value(i));
-      if (trace.note(i) === "chosen") b.chosen.add(trace.value(i));
+      const count = votesFor(b, trace.value(i));
+      if (trace.note(i) === "chosen") quorum = count;
+      if (count >= quorum) b.chosen.add(trace.value(i));
     } else if (kind === Kind.Send && trace.vBallot(i) === NO_NUMBER) {
       const asked = ballots.get(trace.ballot(i));
       if (!asked || !trace.value(i)) continue;
@@ -105,12 +118,29 @@ export function ballotsOf(
   return [...ballots.values()].sort((a, b) => a.number - b.number);
 }
 
+/** Returns a test for the nodes whose votes count in a slot, which excludes former members. */
+function membersOf(
+  trace: Trace,
+  { nodes }: Describe,
+  position: number,
+  slot: number,
+): (node: number) => boolean {
+  const latest = configurations
+    .find(trace, "all", position)
+    .filter((i) => trace.slot(i) <= slot)
+    .sort((a, b) => trace.slot(b) - trace.slot(a))[0];
+  if (latest === undefined) return () => true;
+  const names = trace.value(latest).split(/[ ,]/);
+  return (node) => names.includes(nodes[node]!.name);
+}
+
 export function ballotBoard(app: App): TemplateResult {
   const { trace, position, describe } = app.run.state;
   const slots = slotsOf(trace, position);
   const wanted = app.store.state.slot;
   const slot = slots.includes(wanted) ? wanted : slots.at(-1)!;
-  const known = ballotsOf(trace, position, slot, { rejections: app.store.state.reading });
+  const rejections = app.store.state.reading;
+  const known = ballotsOf(trace, describe!, position, slot, { rejections });
   const all = withoutNodes(known, app.lessons.hidden, describe!);
   const ballots = all.slice(-MAX_BALLOTS);
   // Someone who builds a run also needs to see who has not answered.

@@ -15,7 +15,7 @@ export const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYN
 export const library = JSON.parse(built("library.json", "SYNOD_LIBRARY").toString()) as Entry[];
 
 /** Runs the library's scenario with this id. */
-export function run(id: string): { trace: Trace; verdict: Verdict } {
+export function run(id: string): ReturnType<typeof runText> {
   return runText(library.find((e) => e.id === id)!.text);
 }
 

@@ -1,18 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ballotsOf, slotsOf } from "../../src/panels/ballots";
+import { isChoice } from "../../src/model/reasons";
+import { ballotsOf, slotAt, slotsOf } from "../../src/panels/ballots";
 import { eventsOfValue } from "../../src/panels/causes";
 import { logsOf } from "../../src/panels/log-grid";
-import { run, runText } from "./library";
+import { library, narrate, run, runText } from "./library";
 
 test("a later ballot proposes the value that its promises report", () => {
-  const { trace } = run("K-26");
-  const [ten, eleven] = ballotsOf(trace, trace.count, 0);
+  const { trace, describe } = run("K-26");
+  const [ten, eleven] = ballotsOf(trace, describe, trace.count, 0);
   assert.deepEqual([ten!.number, ...ten!.proposes, ...ten!.chosen], [10, "a", "a"]);
   assert.equal([...ten!.votes.values()].filter((v) => v.accepted.has("a")).length, 3);
   assert.deepEqual([eleven!.number, ...eleven!.proposes], [11, "a"]);
   assert.ok([...eleven!.votes.values()].some((v) => v.reported === "10: a"));
-  assert.deepEqual(ballotsOf(trace, 0, 0), []);
+  assert.deepEqual(ballotsOf(trace, describe, 0, 0), []);
 });
 
 test("a slot that nobody has filled is a hole in the grid", () => {
@@ -34,7 +35,7 @@ test("following a command selects only the events of that command", () => {
 });
 
 test("a ballot shows its proposal once it is sent, and a refusal reports no vote", () => {
-  const { trace } = runText(`protocol paxos refuse=nack
+  const { trace, describe } = runText(`protocol paxos refuse=nack
 proposers P Q
 acceptors A
 schedule by-hand
@@ -45,10 +46,46 @@ Q proposes blue with 2
 deliver all prepare
 deliver all accept
 `);
-  const [first, second] = ballotsOf(trace, trace.count, 0);
+  const [first, second] = ballotsOf(trace, describe, trace.count, 0);
   assert.deepEqual([[...first!.proposes], [...second!.proposes]], [["red"], []]);
   assert.deepEqual(
     [...first!.votes.values()].map((v) => [v.accepted.size, v.reported]),
     [[0, ""]],
   );
+});
+
+test("every ballot that a quorum has accepted is marked, whatever the quorum's size", () => {
+  const acceptors = ["A1", "A2", "A3", "A4", "A5"];
+  const protocols = { paxos: 3, "textbook prepare-quorum=4 quorum=2": 2, "textbook quorum=4": 4 };
+  for (const [protocol, quorum] of Object.entries(protocols))
+    for (let votes = 1; votes <= acceptors.length; votes++) {
+      const { trace, describe } = runText(`protocol ${protocol}
+proposers P1 P2
+acceptors A1..A5
+schedule by-hand
+P1 proposes tea
+run
+P2 proposes milk
+deliver all prepare
+deliver all promise
+deliver accept P2 -> ${acceptors.slice(0, votes).join(" ")}
+`);
+      const chosen = ballotsOf(trace, describe, trace.count, 0).map((b) => [...b.chosen]);
+      assert.deepEqual(chosen, [["tea"], votes >= quorum ? ["tea"] : []], `${protocol} ${votes}`);
+    }
+});
+
+test("the ballot table marks exactly the values that the library's runs choose", () => {
+  for (const { id, text } of library) {
+    const narrator = narrate(text);
+    const { trace, describe } = narrator;
+    // Long logs only repeat their first slots.
+    for (const slot of slotsOf(trace, trace.count).slice(0, 20)) {
+      const chosen = new Set<string>();
+      for (let i = 0; i < trace.count; i++)
+        if (isChoice(narrator, i) && slotAt(trace, i) === slot) chosen.add(trace.value(i));
+      const marked = ballotsOf(trace, describe, trace.count, slot).flatMap((b) => [...b.chosen]);
+      assert.deepEqual(new Set(marked), chosen, `${id}, slot ${slot}`);
+    }
+  }
 });
