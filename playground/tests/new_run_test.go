@@ -239,6 +239,26 @@ func TestSearchOfTheSettingsCanBeStopped(t *testing.T) {
 	p.awaitText(".answer", "acceptors keep their promises")
 }
 
+func TestKnownMistakeIsOfferedWhileTheSearchRuns(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#break")
+	p.preferReducedMotion()
+	p.change(desktop, moreChanges, ruleBox("counts promises that"))
+	// Record the first answer, and stop the search before it can find a run of its own.
+	p.do(`window.stopper = new MutationObserver(() => {
+		window.firstAnswer ||= document.querySelector(".answer")?.innerText;
+		` + namedButton("Stop") + `?.click() });
+		stopper.observe(document.body, { childList: true, subtree: true })`)
+	p.change(desktop, askButton)
+	p.awaitText(".answer", "you stopped the search")
+	require.Regexp(t, "(?s)known mistake.*Watch it go wrong.*states so far",
+		eval[string](p, "window.firstAnswer"))
+
+	p.change(desktop, namedButton("Watch it go wrong"))
+	p.awaitText(".trail", "B-16")
+}
+
 func TestBroadcastIsDeliveredToTheNodesThatAreUp(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
@@ -261,7 +281,9 @@ func TestEarlyRepliesCanBeTriedAndContinuedByHand(t *testing.T) {
 		p.awaitText(".key-moments", memory+" its promise")
 	}
 
-	p.change(desktop, askButton, namedButton("Watch it go wrong"))
+	p.change(desktop, askButton)
+	p.awaitText(".answer", unsafeAnswer)
+	p.change(desktop, namedButton("Watch it go wrong"))
 	p.awaitText(".introduction .deviations", "before its state is on disk")
 	p.change(desktop, element(".key-moments button"), namedButton("Continue from here"),
 		namedButton("Sync P1's disk"), firstDeliveryJS, firstDeliveryJS, firstDeliveryJS,

@@ -21,7 +21,7 @@ export function settingsAnswer(app: SettingsApp): TemplateResult | undefined {
   // Until the next run arrives, the search results still belong to the previous settings.
   const x = pending ? undefined : explorations(app)[0];
   const actions = x ? controls(app, x, !x.over) : nothing;
-  const answer = x?.over ? outcome(app, x, app.copyLink, actions) : progress(x, actions);
+  const answer = x?.over ? outcome(app, x, app.copyLink, actions) : progress(app, x, actions);
   return html`<section class="board answer">
     <div role="status" aria-busy=${!x?.over}>${answer}</div>
     ${scope(app, x)}
@@ -42,9 +42,10 @@ function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
   const { scenario, stopped, result } = inquiry;
   const search = app.settingsSearch;
   const retry = retryButton(() => search.ask());
-  if (stopped) return unknown(inquiry.progress, true, retry);
+  if (stopped) return html`${mistakeOffer(app)}${unknown(inquiry.progress, true, retry)}`;
   if (result === undefined)
     return progress(
+      app,
       inquiry.progress,
       button("Stop", "End the search", () => search.stop()),
     );
@@ -107,14 +108,22 @@ const thirdBallot = html`<p>
   <code>1..3</code> in the workbench's Scenario tab.
 </p>`;
 
-function progress(x: Exploration | undefined, actions: unknown): TemplateResult {
+function progress(app: SettingsApp, x: Exploration | undefined, actions: unknown): TemplateResult {
   const activity = x?.confirmation
     ? "A quick search found nothing. Running the full search…"
     : "Trying every order of events…";
   const states = formatCount(x ? statesOf(x) : 0);
-  return html`<p class="outcome">${icon("later")}<span>${activity}</span></p>
-    <p>${states} states so far. Each further acceptor makes this much slower.</p>
+  const isLarge = app.experiment.current!.settings.sizes!.acceptors > 3;
+  return html`${mistakeOffer(app)}
+    <p class="outcome">${icon("later")}<span>${activity}</span></p>
+    <p>${states} states so far. ${isLarge ? "Each further acceptor makes this much slower." : ""}</p>
     <div class="actions">${actions}</div>`;
+}
+
+/** Offers the library's run of a known mistake, because the search can take long to find its own. */
+function mistakeOffer(app: SettingsApp): TemplateResult | typeof nothing {
+  const mistake = knownMistake(app.experiment.current!.settings.options);
+  return mistake ? libraryFailure(app, mistake, "This change", nothing) : nothing;
 }
 
 function unknown(x: Exploration | undefined, stopped: boolean, actions: unknown): TemplateResult {
@@ -147,8 +156,11 @@ function outcome(
   if (x.violation) return failure(app, x, share);
   const mistake = knownMistake(settings.options);
   // An unfinished search leaves safety open, which matters more than getting stuck.
-  if (mistake && (x.complete || !mistake.stalls))
-    return libraryFailure(app, x, mistake, html`${retry}${share}`);
+  if (mistake && (x.complete || !mistake.stalls)) {
+    const search = x.confirmation && !x.complete ? "A quick search" : "The search";
+    const subject = `${search} found no violation, but this change`;
+    return libraryFailure(app, mistake, subject, html`${retry}${share}`);
+  }
   // A run by hand can go beyond the bounds of the search.
   if (isRunBroken(app))
     return html`<p class="outcome violated">
@@ -202,12 +214,12 @@ function failure(app: SettingsApp, x: Exploration, share: TemplateResult): Templ
     ${counterexamples.prolongs ? html`<p>Looking for a run with two chosen values…</p>` : nothing}`;
 }
 
-/** The answer for a mistake that the search has not exposed. */
+/** The answer for a mistake that the search has not exposed. `subject` begins its explanation. */
 function libraryFailure(
   app: SettingsApp,
-  x: Exploration,
   { text, id, case: chosen, needs, stalls }: Mistake & { text: string },
-  actions: TemplateResult,
+  subject: string,
+  actions: unknown,
 ): TemplateResult {
   const entry = app.store.state.library.find((e) => e.id === id);
   const watch = async (): Promise<void> => {
@@ -216,13 +228,12 @@ function libraryFailure(
     else app.session.toast("This scenario could not be loaded. Check your connection.");
   };
   const verdict = stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake.";
-  const search = x.confirmation && !x.complete ? "A quick search" : "The search";
   const [name = "", value = ""] = text.split("=");
   const { settings } = app.experiment.current!;
   const rule = changedRules({ ...settings, options: { [name]: value } }).join(" ");
   return html`<p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
     <p>
-      “${rule}” ${search} found no violation, but this change
+      “${rule}” ${subject}
       ${stalls ? "can keep a value from being chosen" : "goes wrong"}${needs && ` with ${needs}`}.
       Scenario ${id} from the library shows how, with its own nodes and settings.
     </p>
