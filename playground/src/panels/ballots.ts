@@ -118,7 +118,7 @@ export function ballotsOf(
   return [...ballots.values()].sort((a, b) => a.number - b.number);
 }
 
-/** Returns a test for the nodes whose votes count in a slot, which excludes former members. */
+/** Returns a test for the nodes whose votes count in a slot, which are its members. */
 function membersOf(
   trace: Trace,
   { nodes }: Describe,
@@ -129,7 +129,7 @@ function membersOf(
     .find(trace, "all", position)
     .filter((i) => trace.slot(i) <= slot)
     .sort((a, b) => trace.slot(b) - trace.slot(a))[0];
-  if (latest === undefined) return () => true;
+  if (latest === undefined) return (node) => !nodes[node]!.roles.includes("spare");
   const names = trace.value(latest).split(/[ ,]/);
   return (node) => names.includes(nodes[node]!.name);
 }
