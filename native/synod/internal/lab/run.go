@@ -21,7 +21,7 @@ import (
 type runFlags struct {
 	json, svg, printEvents bool
 	protocol, caseName     string
-	publicURL              string
+	publicURL, task        string
 }
 
 // RunCommand returns `synod run`.
@@ -47,13 +47,17 @@ about, --svg draws the run that leads there instead. With --protocol, the result
 printed instead of the expectations, which were written for a different protocol.
 
 The argument can also be a trace, as a file or a link. A trace cannot be run, so the command lists
-its account of what happened, and --svg draws it.`,
+its account of what happened, and --svg draws it.` + taskHelp,
 		Example: `  synod run K-15
   synod run --svg K-15 > picture.svg
   synod run --trace K-15 | jq .kind
-  synod run --protocol paxos my.synod`,
-		Args: oneScenarioInput,
+  synod run --protocol paxos my.synod
+  synod run --task homework.synod ann.html ben.html`,
+		Args: runArgs,
 		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("task") {
+				return f.checkAnswers(c.OutOrStdout(), args)
+			}
 			return f.run(c.OutOrStdout(), args[0])
 		},
 	}
@@ -66,7 +70,11 @@ its account of what happened, and --svg draws it.`,
 		"run the same steps on the protocol `NAME`, which may be followed by options")
 	flags.StringVar(&f.caseName, "case", "", "run only the case called `NAME`")
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, to prefix the link")
+	flags.StringVar(&f.task, "task", "", "check each argument as an answer to the exercise `TASK`")
 	c.MarkFlagsMutuallyExclusive("json", "svg", "trace")
+	for _, other := range []string{"svg", "trace", "protocol", "case", "public-url"} {
+		c.MarkFlagsMutuallyExclusive("task", other)
+	}
 	return c
 }
 
