@@ -60,6 +60,8 @@ var quickTests = map[string]string{
 	"broken rules":     "TestCounterexampleOfARuleIsFiveClicksFromALinkAndCanBeContinued",
 	"New run":          "TestNewRunNeedsAtMostEightClicksForABallotAndItsLink",
 	"partial delivery": "TestButtonsStayInPlaceWhileABroadcastIsDelivered",
+	"exercises":        "TestExerciseIsSolvedFromAFileAndTheCommandAcceptsTheSavedAnswer",
+	"failed runs":      "TestSharedRunNamesEveryExpectationThatItFails",
 	"navigation":       "TestBestPartsAreOneClickFromTheFirstScreen",
 	"browser history":  "TestBackButtonReturnsToThePreviousRun",
 	"My runs":          "TestSavedRunsListKeepsAnEditedRunAcrossVisits",

@@ -133,6 +133,36 @@ func TestButtonsStayInPlaceWhileABroadcastIsDelivered(t *testing.T) {
 	}
 }
 
+func TestAccountStaysInViewAndRowsWithoutAChoiceDisappear(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const rows = `document.querySelectorAll(".singles").length`
+	p := openShared(t, smallLaptop, "#new")
+	for _, name := range []string{
+		"P1 proposes tea", "Only to A1: prepare(1)", "Only to A2: prepare(1)",
+		"Only from A1: promise(1, nil, nil)", "Only from A2: promise(1, nil, nil)",
+		"Only to A2: accept(1, tea)", "Only to A3: accept(1, tea)",
+		"P2 proposes milk", "Only to A1: prepare(2)", "Only to A2: prepare(2)",
+		"Only from A1: promise(2, nil, nil)", "Only from A2: promise(2, 1, tea)",
+		"Only to A1: accept(2, tea)", "Only to A3: accept(2, tea)",
+	} {
+		p.do(scrolledTo(namedButton(name), "nearest"))
+		place := p.middleOf(namedButton(name))
+		p.touch(smallLaptop, place)
+		p.awaitChange()
+		p.wait(fullyVisible(".ending"))
+		// The last promise completes its group, whose place the accepts then take.
+		if !strings.HasPrefix(name, "Only from A2") {
+			require.Equal(t, place, p.middleOf(namedButton(name)), name)
+		}
+	}
+
+	// Only the two groups of votes still offer a choice.
+	p.change(smallLaptop, discJS("P1"))
+	p.do(`document.querySelector(".own-moves :focus")?.blur()`)
+	p.wait(rows + " === 2")
+}
+
 func TestKeyboardKeepsItsPlaceAfterASingleDelivery(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

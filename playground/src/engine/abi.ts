@@ -219,6 +219,18 @@ export interface Verdict {
   warnings?: Fault[];
 }
 
+/** The result of all runs of a scenario, as `synod run --json` prints it, or its errors. */
+export interface FileVerdict {
+  errors?: Fault[];
+  cases?: {
+    name: string;
+    expectations: Expectation[];
+    /** The violated checks that no expectation asks for. */
+    violations: Check[];
+    controls: (Verdict & { protocol: string })[];
+  }[];
+}
+
 /**
  * Selects one of the runs that a scenario defines. Indexes count from 0. `control` is the index of
  * a `control` line, which repeats the same steps under another protocol. It is -1 for the

@@ -5,6 +5,7 @@ import type {
   Chapter,
   Fault,
   FeedUpdate,
+  FileVerdict,
   LayoutOptions,
   Offers,
   OptionTable,
@@ -69,6 +70,11 @@ export class Core {
    */
   open(which: RunChoice, shape: LayoutOptions, skipCache: boolean): Promise<{ errors: Fault[] }> {
     return this.ask("open", ++this.runs, which, shape, skipCache);
+  }
+
+  /** Runs every case, repetition and control. The worker answers nothing else until then. */
+  runFile(text: string): Promise<FileVerdict> {
+    return this.ask("runFile", text);
   }
 
   /** Ignores all further messages from the open run. */

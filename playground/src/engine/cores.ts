@@ -68,12 +68,17 @@ export class Cores {
 
 let started: Cores | undefined;
 
-/** Returns the page's cores. The first call starts the worker, which downloads synod.wasm. */
+/** Returns the page's cores. The first call starts their worker. */
 export function pageCores(): Cores {
-  // The URL is fixed, so the Trusted Types policy can safely allow it.
-  started ??= new Cores(
-    standalone?.startWorker() ??
-      new Worker(trusted(fileURL("worker.js") + (isUncompressed() ? UNCOMPRESSED : ""))),
-  );
+  started ??= new Cores(startWorker());
   return started;
+}
+
+/** Starts a worker, which loads synod.wasm. */
+export function startWorker(): Worker {
+  // The URL is fixed, so the Trusted Types policy can safely allow it.
+  return (
+    standalone?.startWorker() ??
+    new Worker(trusted(fileURL("worker.js") + (isUncompressed() ? UNCOMPRESSED : "")))
+  );
 }

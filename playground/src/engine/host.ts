@@ -329,6 +329,10 @@ export class Host {
       if (!this.start(core, run, which, shape)) return core.json();
       return { errors: [] };
     },
+    runFile(core, text: string) {
+      core.call("runfile", core.input(text));
+      return core.json();
+    },
     /** Opens a feed, whose events come from a live cluster or a file instead of a scenario. */
     openFeed: (core, run: number, nodes: string[], most: number, shape: LayoutOptions) => {
       core.call("openfeed", core.input(nodes.join("\n")), most);

@@ -15,7 +15,8 @@ export interface Outcome {
   position: number;
 }
 
-export function outcomeOf(narrator: Narrator, verdict: Verdict): Outcome {
+/** Unless `reassures` is set, the outcome does not mention the safety checks that hold. */
+export function outcomeOf(narrator: Narrator, verdict: Verdict, reassures = true): Outcome {
   const { trace, describe } = narrator;
   const broken = verdict.checks.find((check) => check.status === "breaks");
   if (broken) {
@@ -29,7 +30,7 @@ export function outcomeOf(narrator: Narrator, verdict: Verdict): Outcome {
     result,
     stoppedNodes(narrator),
     shortfall(narrator),
-    "No safety check fails in this run.",
+    reassures ? "No safety check fails in this run." : "",
   ];
   return { violated: false, text: sentences.filter(Boolean).join(" "), position: trace.count };
 }

@@ -30,10 +30,17 @@ function namesOf(app: App): string[] {
   return app.run.state.describe?.nodes.map((n) => n.name) ?? [];
 }
 
-const heal = (app: App, after: number): Items =>
+/** Adds a step to the scenario. */
+type Write = (step: string) => void;
+
+function writeAfter(app: App, event: number): Write {
+  return (step) => void app.session.write(step, event);
+}
+
+const heal = (app: App, after: number, write = writeAfter(app, after)): Items =>
   new Links(app.run.state.trace, after).allWork
     ? []
-    : [["Heal the network", () => void app.session.write("heal", after)]];
+    : [["Heal the network", () => write("heal")]];
 
 /**
  * Menu items that partition the network between two adjacent rows, as an alternative to drawing.
@@ -90,14 +97,15 @@ export function linkItems(app: App, send: number, when: number): Items {
   return [...items, [`Cut ${from} ↔ ${to}`, write(`cut ${from} <-> ${to}`)]];
 }
 
-/** Returns the menu items that isolate a node or heal the network. */
-export function isolationItems(app: App, node: number): Items {
+/** Returns the menu items that isolate a node or heal the network. `add` replaces their action. */
+export function isolationItems(app: App, node: number, add?: Write): Items {
   const names = namesOf(app);
   const after = Math.max(0, app.run.state.position - 1);
   const rest = names.filter((_, n) => n !== node);
   if (!rest.length) return [];
   const alone = `partition ${names[node]} | ${rest.join(" ")}`;
-  return [["Isolate this node", () => void app.session.write(alone, after)], ...heal(app, after)];
+  const write = add ?? writeAfter(app, after);
+  return [["Isolate this node", () => write(alone)], ...heal(app, after, write)];
 }
 
 /** Faults of a node's disk and clock. */

@@ -4,6 +4,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Check, Expectation } from "../engine/abi";
+import { isAboutManyRuns } from "../model/goals";
 import { withFullStop } from "../model/narration";
 import { type Icon, icon } from "../ui/icons";
 import { explainViolation } from "./causes";
@@ -140,11 +141,6 @@ function expectations(app: App): TemplateResult | typeof nothing {
       ${list.map(expectation)} ${many.map(expectationOfMany)}
     </ol>
   </details>`;
-}
-
-/** Whether an expectation is about many runs, as in "in some run", so one run cannot decide it. */
-function isAboutManyRuns(e: Expectation): boolean {
-  return /^(expect )?in (some run|no run|at least \d+ runs|\d+ runs?) /.test(e.text);
 }
 
 function expectationOfMany(e: Expectation): TemplateResult {

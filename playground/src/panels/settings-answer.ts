@@ -108,7 +108,11 @@ const thirdBallot = html`<p>
   <code>1..3</code> in the workbench's Scenario tab.
 </p>`;
 
-function progress(app: SettingsApp, x: Exploration | undefined, actions: unknown): TemplateResult {
+function progress(
+  app: SettingsApp,
+  x: Exploration | undefined,
+  actions: unknown,
+): TemplateResult {
   const activity = x?.confirmation
     ? "A quick search found nothing. Running the full search…"
     : "Trying every order of events…";

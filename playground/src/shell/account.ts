@@ -18,6 +18,8 @@ import { withCodeSpans } from "../panels/placeholder";
 import { lessonOriginal } from "../state/lesson-variation";
 import { type Heading, trustedHeading } from "../state/origin";
 import { changesFrom } from "./changes";
+import { isExercise } from "./exercise";
+import { areInherited, failuresOf, plainExpectations } from "./expectations";
 import { isFromLibrary } from "./heading";
 import { isOwnRun } from "./moves";
 
@@ -30,7 +32,7 @@ type Part = TemplateResult | typeof nothing;
 
 /** Renders a part once for each run, because reading the whole trace in every frame is too slow. */
 export function oncePerRun(app: App, part: (app: App) => unknown): unknown {
-  return guard(inputsOf(app), () => part(app));
+  return guard([...inputsOf(app), failuresOf(app)?.length], () => part(app));
 }
 
 /** Returns the values from which the account is derived. */
@@ -42,6 +44,8 @@ function inputsOf(app: App): unknown[] {
 /** Removes from a heading whatever the library or a search wrote about a different run. */
 export function correctHeading(app: App, written: Heading): Heading {
   const { text, control, verdict } = app.run.state;
+  // An exercise may resemble a library scenario, but its heading states the teacher's task.
+  if (isExercise(app)) return written;
   // A search writes its finding as an expectation, so an unmet one shows that the run was changed.
   if (isFromSearch(written.title, written.about) && verdict?.expectations.some((e) => !e.met))
     return { title: VARIED_FAILURE_TITLE, about: "" };
@@ -97,14 +101,20 @@ function isLessonsOwn({ heading: { original }, run }: App): boolean {
 }
 
 /** Many scenarios show a failure that no safety check covers, which the outcome would play down. */
-function isWorthStating(app: App, { violated }: Outcome): boolean {
-  return violated || !(isUntouched(app) || isLessonsOwn(app));
+function isWorthStating(app: App, { violated, text }: Outcome): boolean {
+  return violated || (text !== "" && !isUntouched(app) && !isLessonsOwn(app));
+}
+
+/** Returns the outcome. It does not sound reassuring if the run fails its own expectations. */
+function outcomeToState(app: App): Outcome {
+  const mayFail = failuresOf(app)?.length !== 0 && !areInherited(app);
+  return outcomeOf(app.run.narrator!, app.run.state.verdict!, !mayFail && !isExercise(app));
 }
 
 export function ending(app: App): Part {
   const { trace, verdict } = app.run.state;
   if (!verdict || !trace.count) return nothing;
-  const outcome = outcomeOf(app.run.narrator!, verdict);
+  const outcome = outcomeToState(app);
   if (!isWorthStating(app, outcome)) return nothing;
   const { violated, text, position } = outcome;
   const watch = (): void => {
@@ -219,17 +229,18 @@ export function briefAccount(app: App): string {
   const parts = differences(app);
   if (app.heading.original && verdict && trace.count)
     parts.push(`How it ends: ${outcomeOf(app.run.narrator!, verdict).text}`);
-  return parts.join(" ");
+  if (!areInherited(app)) parts.push(plainExpectations(app));
+  return parts.filter(Boolean).join(" ");
 }
 
 /** The whole account in plain text, for a reader without scripts. */
 export function plainAccount(app: App): { paragraphs: string[]; steps: string[] } {
   const { describe, verdict, trace } = app.run.state;
   if (!describe?.code) return { paragraphs: [], steps: [] };
-  const paragraphs = differences(app);
+  const paragraphs = [plainExpectations(app), ...differences(app)];
   const all = isUntouched(app) ? [] : momentsOf(app);
 
-  const outcome = verdict && trace.count > 0 && outcomeOf(app.run.narrator!, verdict);
+  const outcome = verdict && trace.count > 0 && outcomeToState(app);
   if (outcome && isWorthStating(app, outcome))
     paragraphs.push(`${outcome.violated ? "What goes wrong" : "How it ends"}: ${outcome.text}`);
   const cause = all.find((moment) => moment.remedy);

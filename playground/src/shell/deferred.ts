@@ -37,6 +37,7 @@ import { SettingsSearch } from "../state/settings-search";
 import { briefAccount, correctHeading, oncePerRun, withReason } from "./account";
 import { pictureChoice } from "./cluster-picture";
 import { codeLabel } from "./code-label";
+import { openExercisesAtTheirEnd } from "./exercise";
 import { narrow } from "./header";
 import { listenKeys, openHelp } from "./keyboard";
 import { ballotPanel } from "./lesson-look";
@@ -195,6 +196,7 @@ export function load(base: App, cores: Cores): LoadedApp {
   // Only the original's text shows how a shared run was changed. Without it, the page says less.
   if (store.state.reading && /^cites /m.test(session.text))
     void loadTexts(store).catch(() => undefined);
+  openExercisesAtTheirEnd(app);
   listenKeys(app);
   listenDrops(app);
   return app;

@@ -9,7 +9,8 @@ import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { isolationItems, linkItems } from "../panels/faults";
 import type { Menu } from "../state/store";
 import { menuView } from "../ui/menu";
-import { actOnMessage, actOnNode, delayBy } from "./moves";
+import { isExercise } from "./exercise";
+import { actOnMessage, actOnNode, addStep, delayBy } from "./moves";
 import { askForValue, requestVerb } from "./run-forms";
 
 /** How much later a delayed message arrives in a timed run. */
@@ -130,7 +131,8 @@ function nodeItems(app: App, node: number): Offer | undefined {
       verb === "sends" ? "Send a command…" : "Propose a value…",
       () => askForValue(app, node),
     ]);
-  items.push(...isolationItems(app, node));
+  const addToAnswer = (step: string) => addStep(app, step);
+  items.push(...isolationItems(app, node, isExercise(app) ? addToAnswer : undefined));
   return { title: () => narrator.title(node), items };
 }
 

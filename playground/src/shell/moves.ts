@@ -3,11 +3,13 @@
 
 import type { App } from "../app";
 import { Deed } from "../engine/core.gen";
+import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
 import { eventForAction, messageEvents, startOfStep } from "../model/navigation";
 import { joinDeliveries } from "../model/script-edits";
 import { firstEventOf } from "../state/landing";
 import { EMPTY_RUN } from "../state/url-state";
+import { isExercise, isPlainRunByHand } from "./exercise";
 import { withoutDelivery } from "./postpone";
 
 /** Whether the visitor began this run with "New run". */
@@ -15,20 +17,20 @@ export function isNewRun({ run }: App): boolean {
   return run.originalText === EMPTY_RUN;
 }
 
-/** Whether the run is a plain list of steps that claims nothing, so that anyone may continue it. */
+/** Whether anyone may continue the run, because it claims nothing or is an exercise. */
 export function isOpenEnded(app: App): boolean {
-  const { describe, text } = app.run.state;
-  const claims = /^(expect|explore|case|control|each|cites) /m.test(withoutFinding(text));
-  return app.store.state.reading && describe?.schedule === "by-hand" && !claims;
+  const claims = /^expect /m.test(withoutFinding(app.run.state.text));
+  return claims ? isExercise(app) : isPlainRunByHand(app);
 }
 
-/** Whether the visitor has begun such a run, has changed it, or has chosen to continue it. */
+/** Whether the visitor has begun such a run, has changed it, or is meant to continue it. */
 export function isOwnRun(app: App): boolean {
   const { run } = app;
   // Without a step, a shared run has nothing to read.
   const isEmpty = run.isSettled && run.state.trace.count === 0;
   const isContinued = app.store.state.continued === run.originalText;
-  return isOpenEnded(app) && (isNewRun(app) || run.state.branch > 0 || isEmpty || isContinued);
+  const isBegun = isNewRun(app) || run.state.branch > 0 || isEmpty || isContinued;
+  return isExercise(app) || (isOpenEnded(app) && isBegun);
 }
 
 /** Whether the visitor is at the end of such a run. As in the game, a click then delivers. */
@@ -69,25 +71,72 @@ async function add(app: App, step: string, event: number, text?: string): Promis
   const { session } = app;
   const { state } = session.run;
   if (!step) return session.toast("This action is not possible at this point of the run.");
-  const [before, last] = [state.branch, isBuilding(app) && event >= state.trace.count - 1];
+  if (isBuilding(app) && event >= state.trace.count - 1) return await append(app, [step], text);
+  // An earlier action could change the opening steps.
+  if (isExercise(app))
+    return session.toast(
+      "An exercise takes new steps only at its end. Use Undo or “Continue from here” to go back.",
+      8000,
+    );
+
+  const before = state.branch;
   // Event -1 would mean the end of the run, so an action at the start comes after event 0.
   const after = Math.max(event, 0);
+  await session.write(step, after, text);
+  const line = `at event ${after} ${step}`;
+  const isSkipped = () => state.text.includes(`${line}\n`) && firstEventOf(state, line, 0) < 0;
+  await undoIfImpossible(app, before, isSkipped);
+}
+
+/** Adds steps at the end of a run that the visitor is building, as one action. */
+async function append(app: App, steps: string[], text = app.run.state.text): Promise<void> {
+  const { session } = app;
+  const { state } = session.run;
+  const before = state.branch;
   const events = state.trace.count;
-  await session.write(step, last ? -1 : after, text);
+
+  if (isExercise(app)) {
+    const answer = withAnswer(text, [...partsOf(text).answer, ...steps]);
+    // A command that the student has typed may be invalid.
+    const [error] = (await app.core.parse(answer)).errors;
+    if (error) return session.toast(error.text);
+    await session.rewrite(answer, steps.at(-1)!, "", { at: "end", from: events });
+  } else {
+    const earlier = steps.slice(0, -1).map((step) => `${step}\n`);
+    await session.write(steps.at(-1)!, -1, text + earlier.join(""));
+  }
+  await undoIfImpossible(app, before, () => state.trace.count === events);
+}
+
+/**
+ * Undoes the action that has led away from the branch `before`, if it has failed. A step can also
+ * be skipped without an error, such as a delivery to a paused node.
+ */
+async function undoIfImpossible(
+  app: App,
+  before: number,
+  isSkipped: () => boolean,
+): Promise<void> {
+  const { session } = app;
+  const { state } = session.run;
   await settled(app);
   if (state.branch === before || !app.store.state.reading) return;
-  const line = `at event ${after} ${step}`;
-  // A step can also do nothing without an error, such as a delivery to a paused node.
-  const skipped = last
-    ? state.trace.count === events
-    : state.text.includes(`${line}\n`) && firstEventOf(state, line, 0) < 0;
   const error = state.errors[0]?.text.replaceAll("`", "");
-  if (!error && !skipped) return;
+  if (!error && !isSkipped()) return;
   await session.undo();
   session.toast(
     `That is not possible at this point of the run${error ? `: ${error}` : ""}.`,
     8000,
   );
+}
+
+/** Shows the end of an exercise with fewer steps. Undo or Redo brings the others back. */
+export async function shortenAnswer(app: App, text: string): Promise<void> {
+  // An answer that was just opened has no history to go back in.
+  if (app.run.state.branches.length) await app.session.undoAll(text);
+  else await app.session.rewrite(text, "a new start", "");
+  await settled(app);
+  app.go(app.run.state.trace.count);
 }
 
 /** Adds a step at the current moment. */
@@ -143,14 +192,12 @@ export function delayBy(app: App, message: number, ms: number): void {
 /** Delivers messages at the end of a run that the visitor is building, as one action. */
 export function deliver(app: App, messages: number[]): void {
   enqueue(app, async () => {
-    const { trace, text } = app.run.state;
-    const event = trace.count - 1;
+    const event = app.run.state.trace.count - 1;
     const statements = await Promise.all(
       messages.map((m) => app.core.statement(Deed.Deliver, event, m)),
     );
     // The second half of a double click finds its message already delivered.
     const steps = joinDeliveries(statements.filter(Boolean));
-    const last = steps.pop();
-    if (last) await add(app, last, event, text + steps.map((step) => `${step}\n`).join(""));
+    if (steps.length) await append(app, steps);
   });
 }

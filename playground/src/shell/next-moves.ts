@@ -9,10 +9,19 @@ import { listOf } from "../model/reasons";
 import { hasSlowDisks, unsyncedNodes } from "../model/slow-disks";
 import type { SettingsApp } from "../panels/settings-form";
 import { icon } from "../ui/icons";
+import { isExercise } from "./exercise";
 import { openMessageList } from "./menu";
-import { addStep, deliver, enqueue, isBuilding, isOpenEnded, isOwnRun } from "./moves";
+import {
+  addStep,
+  deliver,
+  enqueue,
+  isBuilding,
+  isOpenEnded,
+  isOwnRun,
+  shortenAnswer,
+} from "./moves";
 import { requestVerb, suggestedValue } from "./run-forms";
-import { stepsSoFar } from "./take-over";
+import { answerSoFar, stepsSoFar } from "./take-over";
 
 /** Once this many groups of messages are listed, those of older proposals are folded. */
 const MAX_GROUPS = 4;
@@ -30,6 +39,10 @@ export function nextMoves(app: App): TemplateResult {
   const newest = Math.max(...shown.map(({ waiting }) => waiting.at(-1)!.send));
   const buttons = (group: Group) =>
     deliveryButtons(app, group, group.waiting.at(-1)!.send === newest);
+  const hasClients = app.run.state.describe!.nodes.some(({ roles }) => roles.includes("client"));
+  const firstAction = hasClients
+    ? "a client to send a command"
+    : "a proposer to choose its value";
   const older = html`<details class="older">
     <summary>Older messages in flight (${folded.flatMap((g) => g.waiting).length})</summary>
     <div class="next-moves">${folded.map(buttons)}</div>
@@ -41,7 +54,7 @@ export function nextMoves(app: App): TemplateResult {
     ${
       shown.length
         ? invitation(app)
-        : hint("Click a proposer to choose its value, or any node to crash or restart it.")
+        : hint(`Click ${firstAction}, or any node to crash or restart it.`)
     }`;
 }
 
@@ -53,6 +66,7 @@ export function invitation(app: App): TemplateResult {
   if (isBuilding(app))
     return hint(html`Click a message to deliver only that one, or a node to crash or restart it.
       ${list("Delay or drop a message")}`);
+  if (isExercise(app)) return hint("This is an earlier moment. Continue the run to add steps.");
   return hint(html`Click a message to deliver, delay or drop it, or a node to crash it.
     ${list("List the messages")}`);
 }
@@ -94,6 +108,7 @@ function takeOver(app: SettingsApp): void {
   app.player.stop();
   enqueue(app, async () => {
     const { state } = app.run;
+    if (isExercise(app)) return await shortenAnswer(app, await answerSoFar(state, app.core));
     const title = isOpenEnded(app) ? "" : CONTINUED_TITLE;
     const text = await stepsSoFar(state, app.core, title);
     // At the end of a run there is nothing to drop, so the text alone does not show the takeover.
@@ -157,6 +172,9 @@ function singleDeliveries(app: App, { all, waiting }: Group): TemplateResult | t
   );
   const [end] = ends;
   if (!end || ends.length > 1) return nothing;
+  const row = all[0]!.send;
+  // With one node left, the button above the row does the same.
+  if (nodesAt(waiting, end).length < 2 && !holdsControlInPlace(row)) return nothing;
   const buttons = nodesAt(all, end).map((node) => {
     const isOwn = (m: Message) => m[end] === node;
     const next = waiting.find(isOwn);
@@ -164,7 +182,19 @@ function singleDeliveries(app: App, { all, waiting }: Group): TemplateResult | t
     const label = `Only ${end} ${name}: ${narrator.label((next ?? all.find(isOwn)!).send)}`;
     return chip(name, label, next && (() => deliver(app, [narrator.trace.message(next.send)])));
   });
-  return html`<p class="singles">or only ${end} ${buttons}</p>`;
+  return html`<p class="singles" data-row=${row}>or only ${end} ${buttons}</p>`;
+}
+
+/** Whether removing a row would remove or move the control that has the pointer or the focus. */
+function holdsControlInPlace(row: number): boolean {
+  const shown = document.querySelector(`.singles[data-row="${row}"]`);
+  if (!shown) return false;
+  // After a tap, a touch screen keeps the control in the state `:hover`.
+  const used = document.querySelectorAll(".afterword :is(button, summary):is(:hover, :focus)");
+  // The controls inside the row also count as following it.
+  return [...used].some(
+    (control) => shown.compareDocumentPosition(control) & Node.DOCUMENT_POSITION_FOLLOWING,
+  );
 }
 
 /** Renders a small button. Without an action it looks disabled, but can keep the focus. */

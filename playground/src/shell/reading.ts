@@ -7,6 +7,7 @@ import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { Flag, Kind } from "../engine/core.gen";
 import { addressOf } from "../engine/site";
+import { hasAnswer, withAnswer } from "../model/answer";
 import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import type { Fading } from "../model/faint";
 import { withoutSteps } from "../model/script-edits";
@@ -16,10 +17,12 @@ import type { SettingsApp } from "../panels/settings-form";
 import { icon } from "../ui/icons";
 import { aboutOriginal, changes, ending, moments, oncePerRun, rules } from "./account";
 import { codeLabel } from "./code-label";
+import { isExercise, isSolved } from "./exercise";
+import { areInherited, goalList, unmetExpectations } from "./expectations";
 import { cases, narrow } from "./header";
 import { ballotPanel, looksLikeLesson } from "./lesson-look";
 import { openMessageList } from "./menu";
-import { enqueue, isActing, isBuilding, isNewRun } from "./moves";
+import { enqueue, isActing, isBuilding, isNewRun, shortenAnswer } from "./moves";
 import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
 import { askForHeading } from "./run-forms";
 import { runSettings } from "./run-settings";
@@ -37,8 +40,8 @@ export function readingPage(app: SettingsApp): TemplateResult {
   const movesFirst = isContinued(app);
   const untitled = defaultHeading(app, isNew);
   const lead = about || (title && !isNew ? "" : untitled.about);
-  // A counterexample begins with its cause.
-  const rulesFirst = title === FAILURE_TITLE && !lead;
+  // A counterexample begins with its cause, and an exercise with the rules to exploit.
+  const rulesFirst = (title === FAILURE_TITLE && !lead) || isExercise(app);
   // The old text stays until the next run is complete, so that nothing jumps under the pointer.
   const settled = (part: (app: SettingsApp) => unknown) =>
     app.run.isSettled ? part(app) : noChange;
@@ -52,19 +55,34 @@ export function readingPage(app: SettingsApp): TemplateResult {
   const invites = narrow.matches && trace.count > 0 && !app.counterexamples.askedFrom;
   const change = html`<button class="jump"
     @click=${() => openMessageList(app)}>Change this run</button>`;
+  // A row of buttons that offers no choice can go once the pointer and the focus have left.
+  const redraw = () => app.store.changed();
+  const action = isOwn ? describe : invites ? change : nothing;
+  // The answer to the form's search already says whether its expectation holds.
+  const unmet = app.experiment.current?.isSearch ? nothing : settled(unmetExpectations);
+  // What a change has done matters more than what the original expected.
+  const unmetFirst = !areInherited(app) && !movesFirst;
   return html`<div class="introduction">
       <p class="trail">
         ${trail(app, isOwn)}
-        ${codeLabel(app)} ${isOwn ? describe : invites ? change : nothing}
+        ${codeLabel(app)} ${isExercise(app) ? nothing : action}
       </p>
       ${keyed(app.run.originalText, html`<h1 ${ref(scrollToTop)}>${title || untitled.title}</h1>`)}
       ${lead ? html`<p class="about">${lead}</p>` : nothing}
       ${rulesFirst ? derived(rules) : nothing}
       ${selection(app)} ${derived(changes)} ${runSettings(app)}
+      ${movesFirst ? settled(goalList) : nothing}
     </div>
     <div class="afterword" aria-busy=${isActing()}>
-      ${movesFirst ? html`<div class="own-moves" ${ref(revealMoves)}>${resume}${moves}</div>` : nothing}
-      <div role="status">${derived(ending)}</div>
+      ${
+        movesFirst
+          ? html`<div class="own-moves" ${ref(revealMoves)}
+        @mouseleave=${redraw} @focusout=${redraw}>${resume}${moves}</div>`
+          : nothing
+      }
+      ${unmetFirst ? unmet : nothing}
+      <div class="so-far" role="status">${derived(ending)}</div>
+      ${unmetFirst ? nothing : unmet} ${movesFirst ? nothing : settled(goalList)}
       ${searchLine(app)} ${cases(app)} ${rulesFirst ? nothing : derived(rules)}
       ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? ballotPanel(app) : nothing}
       ${derived(aboutOriginal)} ${movesFirst ? nothing : moves} ${trySettings(app)}
@@ -96,6 +114,7 @@ export function scrollToTop(added: Element | undefined): void {
 }
 
 export function defaultHeading(app: App, isNew: boolean): { title: string; about: string } {
+  if (isExercise(app)) return { title: "An exercise", about: INVITATION };
   if (isNew) return { title: "A new run of Paxos", about: INVITATION };
   if (looksLikeLesson(app)) return { title: "A run of Paxos", about: PURPOSE };
   return { title: "Untitled run", about: "" };
@@ -117,6 +136,7 @@ function trySettings(app: SettingsApp): TemplateResult | typeof nothing {
 function trail(app: SettingsApp, isOwn: boolean): string {
   const { open } = app.run.state;
   if (!open && isSearchAlone(app)) return "A search";
+  if (isExercise(app)) return "Exercise";
   if (isOwn) return "Your run";
   if (!app.counterexamples.askedFrom) return open ? `Scenario ${open}` : "A shared run";
   return open ? `Scenario ${open} from the library` : "A counterexample";
@@ -125,18 +145,20 @@ function trail(app: SettingsApp, isOwn: boolean): string {
 /** The buttons that undo and share changes. They stay in sight while the text scrolls. */
 function history(app: SettingsApp): TemplateResult | typeof nothing {
   const { session } = app;
-  const hasUndo = app.run.state.branches.length > 0 || isNewRun(app);
+  const hasUndo = app.run.state.branches.length > 0 || isNewRun(app) || isExercise(app);
   if (!hasUndo && !app.heading.original && !app.counterexamples.askedFrom) return nothing;
   const button = (name: string, possible: boolean, action: () => unknown) =>
     html`<button class="act" ?disabled=${!possible}
       @click=${() => enqueue(app, async () => void (await action()))}>${name}</button>`;
   // A wider screen has this button in its header.
   const copy = html`<button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>`;
+  const save = html`<button class="act copy save" @click=${app.deferred!.savePage}>
+    ${icon("holds")}Save your answer</button>`;
   return html`<div class="run-history" role="group" aria-label="Changes">
     ${hasUndo ? button("Undo", session.canUndo, () => session.undo()) : nothing}
     ${session.canRedo ? button("Redo", true, () => session.redo()) : nothing}
     ${button(...wayBack(app))}
-    ${narrow.matches ? copy : nothing}
+    ${isSolved(app) ? save : narrow.matches ? copy : nothing}
   </div>`;
 }
 
@@ -148,6 +170,8 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
     const name = /^explore /m.test(askedFrom.text) ? "Back to the answer" : "Back to your run";
     return [name, true, () => app.openText(askedFrom.text, askedFrom.view)];
   }
+  const dropAnswer = () => shortenAnswer(app, withAnswer(session.text, []));
+  if (isExercise(app)) return ["Start again", hasAnswer(session.text), dropAnswer];
   // The first click keeps the settings, and a second one resets them too.
   if (isNewRun(app) && trace.count)
     return ["Start again", true, () => session.undoAll(withoutSteps(session.text))];

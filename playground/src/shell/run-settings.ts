@@ -10,11 +10,12 @@ import {
   type SettingsApp,
   sizeSteppers,
 } from "../panels/settings-form";
+import { isExercise } from "./exercise";
 import { isOpenEnded } from "./moves";
 
 export function runSettings(app: SettingsApp): TemplateResult | typeof nothing {
   const { experiment } = app;
-  if (!isOpenEnded(app) || !experiment.current?.settings.sizes) return nothing;
+  if (!isOpenEnded(app) || isExercise(app) || !experiment.current?.settings.sizes) return nothing;
   // The `toggle` event comes too late: a frame that is drawn before it would undo the click.
   const toggle = (e: Event): void => {
     e.preventDefault();

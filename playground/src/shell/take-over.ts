@@ -2,6 +2,7 @@
 
 import type { Core } from "../engine/core";
 import { Deed, Kind } from "../engine/core.gen";
+import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
 import { isSetup } from "../model/script-edits";
 import type { RunState } from "../state/run";
@@ -44,6 +45,23 @@ export async function stepsSoFar(
       kept.push(`try ${await core.statement(Deed.Deliver, i - 1, trace.message(i))}`);
   }
   return withoutFinding(`${kept.join("\n")}\n`);
+}
+
+/** Like `stepsSoFar`, but for an exercise, whose opening steps and goals always remain. */
+export async function answerSoFar(
+  { text, trace, position }: RunState,
+  core: Pick<Core, "statement">,
+): Promise<string> {
+  const { opening, answer } = partsOf(text);
+  // Lines count from 1, and a comment precedes the answer.
+  const stepOf = (event: number): number => trace.line(event) - opening.length - 2;
+  let last = position - 1;
+  while (last >= 0 && stepOf(last) < 0) last--;
+  if (last < 0) return withAnswer(text, []);
+
+  const current = answer[stepOf(last)]!;
+  const narrowed = await narrowedStep(current, trace, core, last, (i) => i < position);
+  return withAnswer(text, [...answer.slice(0, stepOf(last)), ...(narrowed ?? [current])]);
 }
 
 /** Returns the lines, with their indexes, that belong to neither another case nor a control. */

@@ -1,0 +1,79 @@
+// Recognizes an exercise: a run by hand that opens with expectations that are not met yet.
+// native/synod/internal/exercise applies the same rules when it checks the answers.
+
+import type { App } from "../app";
+import type { Expectation } from "../engine/abi";
+import { endOfSteps, hasAnswer } from "../model/answer";
+import { isFromSearch } from "../model/failure";
+import { isAboutManyRuns } from "../model/goals";
+import { proseOf } from "../model/prose";
+import { lessonOriginal } from "../state/lesson-variation";
+
+/** Whether the page to read shows a single run by hand, which is not from the library. */
+export function isPlainRunByHand({ run, store }: App): boolean {
+  const { describe, text } = run.state;
+  const hasOtherRuns = /^(explore|case|control|each|cites) /m.test(text);
+  return store.state.reading && describe?.schedule === "by-hand" && !hasOtherRuns;
+}
+
+/** What the scenario on screen was when it was opened. The visitor's actions do not change that. */
+let opened = { scenario: "", isExercise: false };
+
+export function isExercise(app: App): boolean {
+  const { text, verdict, branch } = app.run.state;
+  const expectations = proseOf(text, "expect");
+  if (!expectations || !isPlainRunByHand(app)) return false;
+
+  // An author who edits the expectations in the Workbench has made another scenario.
+  const scenario = app.run.originalText + expectations;
+  if (verdict && app.run.isSettled && (scenario !== opened.scenario || branch === 0))
+    opened = { scenario, isExercise: hasAnswer(text) || hasOpenGoal(app) };
+  return hasAnswer(text) || (scenario === opened.scenario && opened.isExercise);
+}
+
+function hasOpenGoal(app: App): boolean {
+  const all = app.run.state.verdict!.expectations;
+  if (hasGeneratedClaims(app) || all.some(isAboutManyRuns)) return false;
+  return !failsBetweenSteps(app) && goalsOf(app).some(({ met }) => !met);
+}
+
+/** Whether an expectation fails before the last step, so that no further step can repair it. */
+export function failsBetweenSteps(app: App): boolean {
+  const goals = goalsOf(app);
+  // The verdict also lists the steps that never ran.
+  const isEarly = (e: Expectation) => e.text.startsWith("expect ") && !goals.includes(e);
+  return app.run.state.verdict!.expectations.some((e) => !e.met && isEarly(e));
+}
+
+/** Whether a search or a lesson wrote the expectations, to describe a run of its own. */
+export function hasGeneratedClaims({ run, lessons }: App): boolean {
+  const { text } = run.state;
+  return (
+    isFromSearch(proseOf(text, "title"), proseOf(text, "about")) ||
+    lessons.here !== undefined ||
+    lessonOriginal(lessons.paths, text) !== undefined
+  );
+}
+
+/** Returns the expectations that are checked after the last step. */
+export function goalsOf({ run }: App): Expectation[] {
+  const { text, verdict } = run.state;
+  const end = endOfSteps(text.split("\n"));
+  return verdict?.expectations.filter(({ line }) => line > end) ?? [];
+}
+
+export function isSolved(app: App): boolean {
+  return isExercise(app) && app.run.state.verdict?.passed === true;
+}
+
+/** Makes each exercise open after its opening steps, whichever moment its link names. */
+export function openExercisesAtTheirEnd(app: App): void {
+  let shown = "";
+  app.store.onFrame(() => {
+    const { text, trace, verdict } = app.run.state;
+    if (!verdict || !app.run.isSettled) return;
+    const exercise = isExercise(app) ? app.run.originalText : "";
+    if (exercise && exercise !== shown && !hasAnswer(text)) app.go(trace.count);
+    shown = exercise;
+  });
+}

@@ -1,0 +1,123 @@
+// Shows the `expect` lines on the page to read: as the goals of an exercise, or as the reasons for
+// which a shared run fails.
+
+import { html, noChange, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Expectation } from "../engine/abi";
+import type { Failure } from "../model/file-failures";
+import { goalInWords, isAboutManyRuns } from "../model/goals";
+import { hasBallots } from "../model/reasons";
+import { WholeFile } from "../state/whole-file";
+import { icon } from "../ui/icons";
+import {
+  failsBetweenSteps,
+  goalsOf,
+  hasGeneratedClaims,
+  isExercise,
+  isPlainRunByHand,
+  isSolved,
+} from "./exercise";
+
+type Part = TemplateResult | typeof nothing;
+
+const wholeFile = new WholeFile();
+
+/** Whether the expectations were written for a run from which this one was made. */
+export function areInherited(app: App): boolean {
+  return app.heading.original !== undefined || hasGeneratedClaims(app);
+}
+
+/** Returns why `synod run` fails the scenario, or undefined while its other runs are checked. */
+export function failuresOf(app: App): Failure[] | undefined {
+  const { text, verdict, open, parsed, case: chosen } = app.run.state;
+  // The library has its own tests.
+  if (!verdict || open) return [];
+
+  // One run of a family can miss an expectation that the family as a whole meets.
+  const isFamily = (parsed?.cases?.[chosen]?.runs ?? 1) > 1;
+  const own = verdict.expectations
+    .filter((e) => !e.met && !isFamily && !isAboutManyRuns(e))
+    .map(({ text, detail }) => ({ place: "", text, detail }));
+  const hasOtherRuns = /^(case|control|each|expect in) /m.test(text);
+  // Every click changes a library scenario again, and one failure is enough to show that.
+  if (!hasOtherRuns || (own.length && areInherited(app))) {
+    wholeFile.stop();
+    return own;
+  }
+  const all = wholeFile.failuresOf(text, () => app.store.changed());
+  return all ?? (own.length ? own : undefined);
+}
+
+/** Lists the expectations that a shared run does not meet. */
+export function unmetExpectations(app: App): Part {
+  const failures = failuresOf(app);
+  const inherited = areInherited(app);
+  if (!failures && !inherited)
+    return html`<p class="quiet">Checking the expectations of the scenario's other runs…</p>`;
+  // The goals of an exercise have their own list.
+  const goals = isExercise(app) ? goalsOf(app).map(({ text }) => text) : [];
+  const listed = failures?.filter(({ text }) => !goals.includes(text));
+  if (!listed?.length) return nothing;
+
+  const item = ({ place, text, detail }: Failure) =>
+    html`<li>${icon("broken")}<span>${place && `In ${place}: `}<code>${text}</code>
+      <small>${detail}</small></span></li>`;
+  return html`<section class="unmet ${inherited ? "" : "alarm"}">
+    <b>${inherited ? "The original's expectations are not met:" : "Expectations not met:"}</b>
+    <ul>${listed.map(item)}</ul>
+    ${inherited ? nothing : adviceOnOrder(app)}
+  </section>`;
+}
+
+/** Tells a teacher why goals that were written above the opening steps make no exercise. */
+function adviceOnOrder(app: App): Part {
+  if (!isPlainRunByHand(app) || !failsBetweenSteps(app)) return nothing;
+  return html`<p>An expectation is checked where it is written. The goals of an exercise belong
+    below its last step.</p>`;
+}
+
+/** Lists the goals of an exercise. A click changes only their ticks, so that no button moves. */
+export function goalList(app: App): Part | typeof noChange {
+  const { verdict } = app.run.state;
+  // An impossible step has no verdict, and is about to be undone.
+  if (!verdict) return noChange;
+  // An answer that was written in an editor has no comment that marks it as one.
+  const isFinished = verdict.passed && isPlainRunByHand(app) && !areInherited(app);
+  const goals = isExercise(app) || isFinished ? goalsOf(app) : [];
+  if (!goals.length) return nothing;
+
+  const item = (goal: Expectation) =>
+    html`<li class=${goal.met ? "met" : ""}>${icon(goal.met ? "holds" : "later")}
+      <span>${inWords(app, goal) || html`<code>${goal.text}</code>`}</span>
+      <span class="hidden">${goal.met ? "(met)" : "(not met)"}</span></li>`;
+  return html`<section class="goals ${verdict.passed ? "solved" : ""}">
+    <h2 aria-live="polite">${progress(app)}</h2>
+    <ul>${goals.map(item)}</ul>
+  </section>`;
+}
+
+function inWords(app: App, { text }: Expectation): string {
+  return goalInWords(text, hasBallots(app.run.state.describe!));
+}
+
+function progress(app: App): string {
+  const goals = goalsOf(app);
+  const count = `${goals.filter(({ met }) => met).length} of ${goals.length} met`;
+  if (!isExercise(app)) return `Expectations: ${count}`;
+  if (isSolved(app)) return `Solved. Goals: ${count}`;
+  return goals.every(({ met }) => met) ? "Goals met, but another check fails" : `Goals: ${count}`;
+}
+
+/** The goals or the unmet expectations as a paragraph of plain text, or "". */
+export function plainExpectations(app: App): string {
+  if (isExercise(app)) {
+    const goals = goalsOf(app).map(
+      (goal) => `${inWords(app, goal) || goal.text} (${goal.met ? "met" : "not met"})`,
+    );
+    return `${progress(app)}: ${goals.join("; ")}.`;
+  }
+  const failures = failuresOf(app)?.map(({ place, text, detail }) =>
+    [text || detail, place && `(${place})`].join(" ").trim(),
+  );
+  return failures?.length ? `Expectations not met: ${failures.join("; ")}.` : "";
+}
