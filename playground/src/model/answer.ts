@@ -3,7 +3,7 @@
 
 import { isSetup } from "./script-edits";
 
-/** native/synod/internal/exercise knows this comment too. Saved answers depend on its wording. */
+/** native/internal/exercise knows this comment too. Saved answers depend on its wording. */
 const ANSWER_COMMENT = "# The answer begins here.";
 
 const EXPECTATION = /^(at \S+ )?expect /;

@@ -1,5 +1,5 @@
 // Recognizes an exercise: a run by hand that opens with expectations that are not met yet.
-// native/synod/internal/exercise applies the same rules when it checks the answers.
+// native/internal/exercise applies the same rules when it checks the answers.
 
 import type { App } from "../app";
 import type { Expectation } from "../engine/abi";

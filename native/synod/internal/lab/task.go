@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodlab/synod/native/internal/exercise"
 	"github.com/synodlab/synod/native/synod/internal/cli"
-	"github.com/synodlab/synod/native/synod/internal/exercise"
 )
 
 // taskHelp is the part of the help of `synod run` that explains --task.

@@ -216,9 +216,9 @@ func TestExercisesOfTheGuideAreUnsolvedAndCanBeSolved(t *testing.T) {
 		ballot("P1", "tea", "A1 A2", "A1") + ballot("P2", "milk", "A2 A3", "A3") +
 			ballot("P1", "tea", "A1 A2", "A2") + ballot("P2", "milk", "A1 A3", "A1 A3"),
 	}
-	guide := string(testenv.ReadFile(t, "../../../../playground/docs/teaching.md"))
+	guide := string(testenv.ReadFile(t, "../../../playground/docs/teaching.md"))
 	// The manual's other scenarios must pass, so these blocks have a label of their own.
-	blocks := regexp.MustCompile("(?s)```synod exercise\n(.*?)```").FindAllStringSubmatch(guide, -1)
+	blocks := regexp.MustCompile("(?s)```exercise\n(.*?)```").FindAllStringSubmatch(guide, -1)
 	require.Len(t, blocks, len(solutions))
 
 	for i, block := range blocks {
