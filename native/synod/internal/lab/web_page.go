@@ -9,6 +9,7 @@ import (
 	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/internal/exercise"
 	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground"
@@ -86,8 +87,29 @@ func scenarioWebPage(s *scenarioInput) (*webpage.Page, error) {
 		addMomentOfPlay(page, r, s.view)
 	} else {
 		addAccount(page, r, s.view)
+		page.Explanation = append(page.Explanation, unmetExpectations(file, r)...)
 	}
 	return page, nil
+}
+
+// unmetExpectations returns a sentence for each expectation that a run does not meet. The run of a
+// search has not ended, so only the reader's browser can judge it.
+func unmetExpectations(file *scenario.File, r *scenario.Run) (sentences []string) {
+	if !r.Ended() {
+		return nil
+	}
+	opening := "This expectation is not met: "
+	if _, err := exercise.New(file); err == nil {
+		opening = "This goal of the exercise is not met yet: "
+	}
+
+	for _, o := range r.Verdict().Expectations {
+		// An expectation about a family of runs is not judged in a single one.
+		if o.Judged && !o.Met {
+			sentences = append(sentences, opening+o.Expect.Text+".")
+		}
+	}
+	return sentences
 }
 
 // playDiagramEvents is about as many events as an election and a write take in Play.

@@ -49,12 +49,27 @@ func TestWebPageOfALessonKeepsTheLessonAndHidesItsAnswer(t *testing.T) {
 	require.Equal(t, "#paxos.ballots", page.Fragment)
 }
 
+func TestWebPageNamesUnmetExpectationsWithoutScripts(t *testing.T) {
+	const header = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\n"
+	for body, want := range map[string]string{
+		"P1 proposes tea\nrun\nexpect chosen tea\nexpect chosen milk\n": "This expectation is not met: ",
+		"schedule by-hand\nexpect chosen milk\n":                        "This goal of the exercise is not met yet: ",
+	} {
+		page, err := webPageOf([]string{link.Link{Text: header + body}.String()})
+		require.NoError(t, err)
+		preview := strings.Join(page.Explanation, "\n")
+		require.Regexp(t, want+".*chosen milk", preview)
+		require.NotContains(t, preview, "chosen tea")
+	}
+}
+
 func TestEveryLibraryScenarioHasAWebPage(t *testing.T) {
 	testenv.Slow(t)
 	for _, entry := range library.All() {
 		page, err := webPageOf([]string{entry.ID})
 		require.NoError(t, err, entry.ID)
 		require.Less(t, len(page.Diagram), 400_000, entry.ID)
+		require.NotContains(t, strings.Join(page.Explanation, " "), "is not met", entry.ID)
 	}
 }
 
