@@ -256,7 +256,7 @@ func (c claim) isLeading() bool { return c.leadsDuring(c.nodes[0][0], c.around(c
 func (c claim) isElected() bool {
 	// The first message of a leader without a recording dates its election only roughly.
 	if !c.anyLife(c.nodes[0][0], func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }) {
-		c.slack += time.Second
+		c.slack += time.Second + c.longestDelay
 	}
 	return slices.ContainsFunc(c.reigns, func(r *reign) bool { return r.life.id == c.nodes[0][0] && c.isNow(r.from) })
 }
