@@ -105,7 +105,7 @@ func unmetExpectations(file *scenario.File, r *scenario.Run) (sentences []string
 
 	for _, o := range r.Verdict().Expectations {
 		// An expectation about a family of runs is not judged in a single one.
-		if o.Judged && !o.Met {
+		if !o.Met && o.Expect.Runs.Kind == scenario.AllRuns {
 			sentences = append(sentences, opening+o.Expect.Text+".")
 		}
 	}
