@@ -51,7 +51,8 @@ func (v *accountView) newClaim(line account.Line) claim {
 		return "T"
 	})
 	text = durationPattern.ReplaceAllStringFunc(text, func(match string) string {
-		d, _ := time.ParseDuration(strings.NewReplacer("less than", "", "min", "m", " ", "").Replace(match))
+		match = strings.NewReplacer("less than", "", "min", "m", " ", "").Replace(match)
+		d, _ := time.ParseDuration(match)
 		c.durations = append(c.durations, d)
 		return "D"
 	})
@@ -110,11 +111,13 @@ var claimRules = []claimRule{
 	rule(`that of N is D (ahead|behind)`, claim.isClockOff),
 	rule(`no recorded message connects N with N, so their clocks could not be compared`, claimsNothing),
 
-	rule(`N starts? without any data(, as on (a new disk|new disks)|, as in a new cluster)?`, forEach(claim.startsEmpty)),
+	rule(`N starts? without any data(, as on (a new disk|new disks)|, as in a new cluster)?`,
+		forEach(claim.startsEmpty)),
 	rule(`N starts? (again|with (its|their) existing data)`, forEach(claim.startsWithData)),
 	rule(`N (shuts? down|stops? with the error q)`, forEach(claim.stops)),
 	rule(`N falls? silent without recording a shutdown, as if killed`, forEach(claim.isKilled)),
-	rule(`the recordings? of N ends? without a shutdown(, at this time or later(, but (by T|before the next start))?)?`+
+	rule(`the recordings? of N ends? without a shutdown`+
+		`(, at this time or later(, but (by T|before the next start))?)?`+
 		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`,
 		forEach(claim.endsUnseen)),
 	rule(`N records? nothing for D, as if paused`, forEach(claim.isPaused)),
@@ -146,7 +149,8 @@ var claimRules = []claimRule{
 		claim.hasNoQuorum),
 	rule(`N (is|are) (down|silent)`, claim.wasSilent),
 
-	rule(`N (becomes a voter|gets its vote back, on a new disk|is removed from the voters)`, claim.changesVote),
+	rule(`N (becomes a voter|gets its vote back, on a new disk|is removed from the voters)`,
+		claim.changesVote),
 	rule(`the voters are now N`, claim.areVoters),
 	rule(`the configuration changes, and a write needs \d+ of the same voters`, claim.keepsVoters),
 }

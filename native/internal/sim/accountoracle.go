@@ -61,7 +61,8 @@ func (w *World) checkQuietRecorders() string {
 		hasMark = hasMark || bytes.Contains(l.flightEvents, []byte(events.Idle))
 		player := paxos.NewPlayer(1 << 30)
 		if _, err := player.Play(l.flightInputs); err != nil || player.Comparison().Different > 0 {
-			return fmt.Sprintf("the inputs of node %d from %v on replay differently: %v", l.id, l.from, err)
+			return fmt.Sprintf("the inputs of node %d from %v on replay differently: %v",
+				l.id, l.from, err)
 		}
 	}
 	if !hasMark {
@@ -114,7 +115,8 @@ func (v *accountView) reconstruct() (*account.History, events.Clocks) {
 			s.Events[i].At += events.TimeOf(v.skew[id])
 		}
 		streams = append(streams, s)
-		recordings = append(recordings, account.Recording{Stream: s, Dead: v.world.machines[id].process == nil})
+		isDead := v.world.machines[id].process == nil
+		recordings = append(recordings, account.Recording{Stream: s, Dead: isDead})
 	}
 	clocks := events.Align(streams)
 	return account.Reconstruct(recordings, clocks), clocks
@@ -187,7 +189,7 @@ func (v *accountView) checkNothingIsMissing() string {
 		return slices.ContainsFunc(v.lines, func(line account.Line) bool {
 			c := v.newClaim(line)
 			return during.overlaps(v.around(c.at)) && strings.Contains(line.Text, words) &&
-				slices.ContainsFunc(c.nodes, func(n []paxos.NodeID) bool { return slices.Contains(n, id) })
+				slices.Contains(slices.Concat(c.nodes...), id)
 		})
 	}
 
@@ -229,7 +231,10 @@ func (v *accountView) leavesEvidence(r *reign) bool {
 	}
 
 	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
-		late := interval{max(r.from+2*v.slack, l.recordedFrom), min(r.to, l.to, v.world.now) - time.Second}
+		late := interval{
+			from: max(r.from+2*v.slack, l.recordedFrom),
+			to:   min(r.to, l.to, v.world.now) - time.Second,
+		}
 		return v.isRecorded(l) && !l.lostEvents && len(l.pauses) == 0 &&
 			l.heardDuring(r.life.id, late)
 	})

@@ -108,7 +108,8 @@ func (c claim) stops(l *processLife) bool {
 
 // isKilled checks the time of a death too, unless the process had other reasons to be silent.
 func (c claim) isKilled(l *processLife) bool {
-	if l.to == foreverDuration || l.from > c.at+c.slack || bytes.Contains(l.flightEvents, []byte(`"stops`)) {
+	hasRecordedStop := bytes.Contains(l.flightEvents, []byte(`"stops`))
+	if l.to == foreverDuration || l.from > c.at+c.slack || hasRecordedStop {
 		return false
 	}
 	isExcused := l.lostEvents || l.isPausedDuring(interval{c.at, l.to})
@@ -117,7 +118,9 @@ func (c claim) isKilled(l *processLife) bool {
 	}
 
 	// On a slow link, a node is still heard after its death.
-	hasRestarted := c.anyLife(l.id, func(next *processLife) bool { return l.to <= next.from && next.from < c.at })
+	hasRestarted := c.anyLife(l.id, func(next *processLife) bool {
+		return l.to <= next.from && next.from < c.at
+	})
 	return l.to < c.at && !hasRestarted && c.everHeard(0, l.id, c.around(c.at))
 }
 
@@ -187,7 +190,9 @@ func (c claim) isHeardAgain() bool {
 
 func (c claim) isCutOff() bool {
 	isRunning := all(c.nodes[0], c.isRunning) || !strings.Contains(c.text, "running")
-	return isRunning && c.allPairs(func(a, b paxos.NodeID) bool { return c.isSilent(a, b) && c.isSilent(b, a) })
+	return isRunning && c.allPairs(func(a, b paxos.NodeID) bool {
+		return c.isSilent(a, b) && c.isSilent(b, a)
+	})
 }
 
 func (c claim) hearsNothing() bool {
@@ -212,10 +217,9 @@ func (c claim) hearsAgain() bool {
 
 func (c claim) follows() bool {
 	leader := c.nodes[0][0]
-	soon := interval{c.at, c.at + 4*time.Second}
 	return c.leadsDuring(leader, c.around(c.at)) && all(c.subject, func(id paxos.NodeID) bool {
 		return c.anyLife(id, func(l *processLife) bool {
-			return l.overlaps(c.around(c.at)) && l.followsDuring(leader, interval{soon.from, max(soon.to, l.to)})
+			return l.overlaps(c.around(c.at)) && l.followsDuring(leader, interval{c.at, l.to})
 		})
 	})
 }
@@ -232,7 +236,9 @@ func (c claim) isCalm() bool {
 		}
 	}
 
-	seen := slices.DeleteFunc(slices.Clone(c.reigns), func(r *reign) bool { return !c.leavesEvidence(r) })
+	seen := slices.DeleteFunc(slices.Clone(c.reigns), func(r *reign) bool {
+		return !c.leavesEvidence(r)
+	})
 	return all(seen, func(r *reign) bool { return r.life.id == seen[0].life.id })
 }
 
@@ -248,17 +254,22 @@ func (c claim) hasKeptLeader() bool {
 func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {
 	// On a slow link, a leader is still heard after it has stepped down.
 	during.from -= v.longestDelay
-	return slices.ContainsFunc(v.reigns, func(r *reign) bool { return r.life.id == id && r.overlaps(during) })
+	return slices.ContainsFunc(v.reigns, func(r *reign) bool {
+		return r.life.id == id && r.overlaps(during)
+	})
 }
 
 func (c claim) isLeading() bool { return c.leadsDuring(c.nodes[0][0], c.around(c.at)) }
 
 func (c claim) isElected() bool {
 	// The first message of a leader without a recording dates its election only roughly.
-	if !c.anyLife(c.nodes[0][0], func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }) {
+	isRecordedNow := func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }
+	if !c.anyLife(c.nodes[0][0], isRecordedNow) {
 		c.slack += time.Second + c.longestDelay
 	}
-	return slices.ContainsFunc(c.reigns, func(r *reign) bool { return r.life.id == c.nodes[0][0] && c.isNow(r.from) })
+	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
+		return r.life.id == c.nodes[0][0] && c.isNow(r.from)
+	})
 }
 
 func (c claim) handsOver() bool {

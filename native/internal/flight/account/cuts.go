@@ -100,7 +100,8 @@ func (h *History) disappearanceFacts(d *disappearance) []*fact {
 	if len(d.observers) == 1 && len(h.configAt(d.from).voters) > 2 {
 		view = ", as seen from " + nodeText(d.observers[0])
 	}
-	onset := h.fault(d.from, disappearances, d.node, "{nodes} falls silent"+view, "{nodes} fall silent"+view)
+	onset := h.fault(d.from, disappearances, d.node,
+		"{nodes} falls silent"+view, "{nodes} fall silent"+view)
 	if d.isOlder {
 		onset.singular = "{nodes} is already silent" + view
 		onset.plural = "{nodes} are already silent" + view
@@ -235,7 +236,9 @@ func (h *History) healingFacts(c cut) (all []*fact) {
 		}
 	}
 
-	rest := slices.DeleteFunc(slices.Clone(c.peers), func(id uint8) bool { return healsAt[id] == forever })
+	rest := slices.DeleteFunc(slices.Clone(c.peers), func(id uint8) bool {
+		return healsAt[id] == forever
+	})
 	slices.SortStableFunc(rest, func(a, b uint8) int { return cmp.Compare(healsAt[a], healsAt[b]) })
 	for len(rest) > 0 {
 		end := 1

@@ -5,17 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
-const (
-	// simultaneous is the time within which equal facts about several nodes share a line.
-	simultaneous = 500 * events.Millisecond
-	// repeatedReportTime is the time within which a process's health condition is listed only once.
-	repeatedReportTime = 600 * events.Second
-)
+// simultaneous is the time within which equal facts about several nodes share a line.
+const simultaneous = 500 * events.Millisecond
 
 // A topic is a kind of fact. Of facts with the same time, those of an earlier topic come first.
 type topic uint8
@@ -216,7 +211,8 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 func (h *History) pauseFacts(n *node) (all []*fact) {
 	for _, pause := range n.pauses {
 		how := " nothing for " + durationText(pause.length()) + ", as if paused"
-		all = append(all, h.fault(pause.from, pauses, n.Node, "{nodes} records"+how, "{nodes} record"+how))
+		all = append(all, h.fault(pause.from, pauses, n.Node,
+			"{nodes} records"+how, "{nodes} record"+how))
 
 		// After a pause that nobody has noticed, there is nothing to return from.
 		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
@@ -225,69 +221,6 @@ func (h *History) pauseFacts(n *node) (all []*fact) {
 		}
 	}
 	return all
-}
-
-// reportFacts returns the health conditions of a process. A node repeats a condition whenever one
-// of its details changes, but it is listed again only after a long time, or from since on.
-func reportFacts(n *node, p *process, since Time) (all []*fact) {
-	listedAt := map[string]Time{}
-	for i := range p.events {
-		e := &p.events[i]
-		message, isNew := strings.CutPrefix(n.Note(e), events.Says)
-		message, persists := strings.CutPrefix(message, events.StillSays)
-		if !isNew && !persists {
-			continue
-		}
-
-		message = withoutAdvice(message)
-		at, isListed := listedAt[gistOf(message)]
-		isVisible := isListed && (at >= since || e.At < since)
-		if isVisible && (persists || e.At-at < repeatedReportTime) {
-			continue
-		}
-		listedAt[gistOf(message)] = e.At
-
-		f := &fact{
-			at:        e.At,
-			topic:     reports,
-			nodes:     []uint8{n.Node},
-			singular:  "{nodes} reports ",
-			plural:    "{nodes} report ",
-			quotation: quote(message),
-			isFault:   true,
-		}
-		if persists {
-			f.singular = "{nodes} still reports "
-			f.plural = "{nodes} still report "
-		}
-		all = append(all, f)
-	}
-	return all
-}
-
-// withoutAdvice cuts a health condition at the semicolon before its remedy. A remedy is in the
-// imperative, so a part that begins with "this" still belongs to the description.
-func withoutAdvice(message string) string {
-	parts := strings.Split(message, "; ")
-	end := 1
-	for end < len(parts) && strings.HasPrefix(parts[end], "this ") {
-		end++
-	}
-	return strings.Join(parts[:end], "; ")
-}
-
-// gistOf returns the first words of a message, without any numbers other than those of nodes.
-func gistOf(message string) string {
-	const words = 6
-	var kept []string
-	previous := ""
-	for word := range strings.FieldsSeq(message) {
-		if previous == "node" || !strings.ContainsFunc(word, unicode.IsDigit) {
-			kept = append(kept, word)
-		}
-		previous = word
-	}
-	return strings.Join(kept[:min(len(kept), words)], " ")
 }
 
 func (h *History) leaderFacts() (all []*fact) {
@@ -374,7 +307,8 @@ func describeChange(old, now *config) string {
 	}
 
 	if len(changes) == 0 {
-		return fmt.Sprintf("the configuration changes, and a write needs %d of the same voters", now.accept)
+		return fmt.Sprintf("the configuration changes, and a write needs %d of the same voters",
+			now.accept)
 	}
 	return clausesText(changes)
 }

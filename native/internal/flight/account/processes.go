@@ -156,7 +156,8 @@ func (n *node) findGaps(p *process) {
 		switch {
 		case e.Kind == trace.Note && n.Note(e) == events.Wakes:
 			// Little remains of a gap that was a step of the clock.
-			if length, err := time.ParseDuration(n.Value(e)); err == nil && events.TimeOf(length) > minPatience {
+			length, err := time.ParseDuration(n.Value(e))
+			if err == nil && events.TimeOf(length) > minPatience {
 				n.pauses = append(n.pauses, span{max(e.At-events.TimeOf(length), p.start), e.At})
 			}
 		case gap.length() <= p.patience:

@@ -56,7 +56,8 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 
 	gone, rest := h.classifySilences()
 	for _, d := range gone {
-		if d.contains(at) && isMember(d.node) && !h.covers(d.node, at) && !slices.Contains(silent, d.node) {
+		isGone := d.contains(at) && !h.covers(d.node, at)
+		if isGone && isMember(d.node) && !slices.Contains(silent, d.node) {
 			silent = append(silent, d.node)
 		}
 	}
@@ -173,13 +174,13 @@ func (h *History) clockRemark(period span) string {
 
 	for _, step := range h.clocks.Steps {
 		if step.At >= period.from {
-			direction := " forward"
+			direction := "forward"
 			if step.By < 0 {
-				direction = " back"
+				direction = "back"
 			}
-			sentences = append(sentences, "The clock of "+nodeText(step.Node)+" was set"+direction+" by about "+
-				durationText(max(step.By, -step.By))+" at "+clockFor(period)(step.At)+
-				", and its earlier times are moved to match.")
+			sentences = append(sentences, fmt.Sprintf(
+				"The clock of node %d was set %s by about %s at %s, and its earlier times are moved to match.",
+				step.Node, direction, durationText(max(step.By, -step.By)), clockFor(period)(step.At)))
 			break
 		}
 	}

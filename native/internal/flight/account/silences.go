@@ -140,7 +140,9 @@ func (h *History) lacksHeartbeats(n *node, gap span) bool {
 	if gap.length() > certainPatiences*h.patience {
 		return true
 	}
-	return slices.ContainsFunc(gap.without(n.sampled), func(s span) bool { return s.length() > h.patience })
+	return slices.ContainsFunc(gap.without(n.sampled), func(s span) bool {
+		return s.length() > h.patience
+	})
 }
 
 // areInContact reports whether nothing shows that one of two nodes misses the other.
