@@ -309,6 +309,8 @@ func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	_, log, code := run(t, append(args, "--cluster", "other")...)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, `belongs to node 1 of cluster "test"`)
+	require.Contains(t, log, "move it aside")
+	require.NotRegexp(t, "delete|remove", log)
 	_, log, code = run(t, append(args, "--window", "512")...)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "window of 1024 slots")

@@ -181,11 +181,7 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 		return fmt.Errorf("reading %s: %w", datafile.Restoring, err)
 	}
 	if p.Node != c.Node || p.Cluster != c.Cluster {
-		return &base.MismatchError{
-			Dir: c.Dir,
-			What: fmt.Sprintf("it belongs to node %d of cluster %q, expected node %d of cluster %q",
-				p.Node, p.Cluster, c.Node, c.Cluster),
-		}
+		return storage.OtherOwnerError(&c, p.Node, p.Cluster)
 	}
 
 	old := t.configForCopiedSurvivor(&c)

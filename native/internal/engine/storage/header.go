@@ -91,11 +91,17 @@ func checkDataDirMatchesConfig(c *base.Config, log *disk.Log) error {
 	}
 
 	if h.Node != c.Node || h.Name != c.Cluster {
-		return dirConfigMismatchError(c,
-			"it belongs to node %d of cluster %q, expected node %d of cluster %q",
-			h.Node, h.Name, c.Node, c.Cluster)
+		return OtherOwnerError(c, h.Node, h.Name)
 	}
 	return nil
+}
+
+// OtherOwnerError reports that a data directory belongs to the given node and cluster, instead of
+// those that are configured.
+func OtherOwnerError(c *base.Config, node paxos.NodeID, cluster string) error {
+	return dirConfigMismatchError(c,
+		"it belongs to node %d of cluster %q, expected node %d of cluster %q; check the settings first; if the directory was created by mistake, move it aside and keep it, because it may hold a real cluster's data",
+		node, cluster, c.Node, c.Cluster)
 }
 
 // diskIdentity is a decoded Format record.

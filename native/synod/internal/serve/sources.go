@@ -18,7 +18,13 @@ import (
 // checkSources returns an error if the node must not start with the settings from the environment
 // and --config. It adds smaller problems to f.warnings.
 func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
-	if config, _ := flags.GetString("config"); cli.IsFolder(config) {
+	config, _ := flags.GetString("config")
+	if config == "" {
+		if err := f.checkUnusedSettings(); err != nil {
+			return err
+		}
+	}
+	if cli.IsFolder(config) {
 		f.folder = config
 		f.record = f.readRecord()
 	}
@@ -48,6 +54,36 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 		return nil // the node cannot create a cluster, wherever its data was
 	}
 	return f.checkDataOfFolder(packageFolder, packageData)
+}
+
+// checkUnusedSettings points out a settings file in the working directory, or beside the data
+// directory, to an operator who may have forgotten --config. The file may be meant for something
+// else, so it never keeps a node from starting.
+func (f *serveFlags) checkUnusedSettings() error {
+	if f.dataDir == "" && hasSettings(".") {
+		return fmt.Errorf(
+			"%s is not read unless you name its folder; to run the node that it describes, use `synod serve --config .`",
+			cli.FolderSettings)
+	}
+
+	mayCreateCluster := f.dataDir != "" && !f.join && holdsNoData(f.dataDir)
+	if !mayCreateCluster {
+		return nil
+	}
+	for _, folder := range []string{filepath.Dir(filepath.Clean(f.dataDir)), f.dataDir, "."} {
+		if hasSettings(folder) {
+			f.warnings = append(f.warnings, fmt.Sprintf(
+				"%s is not read without --config, so this node may create a separate cluster in %s; if you meant the node that the file describes, stop this one, move its new files aside, and use `synod serve --config %s`",
+				filepath.Join(folder, cli.FolderSettings), f.dataDir, cli.ShellQuote(folder)))
+			break
+		}
+	}
+	return nil
+}
+
+func hasSettings(folder string) bool {
+	info, err := os.Stat(filepath.Join(folder, cli.FolderSettings))
+	return err == nil && !info.IsDir()
 }
 
 // The manual puts a node's folder here for the Debian service, which keeps its data elsewhere.

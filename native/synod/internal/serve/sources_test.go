@@ -2,6 +2,7 @@ package serve
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,41 @@ func TestServiceNeverAdvisesMovingDataOverALog(t *testing.T) {
 	require.NoError(t, os.RemoveAll("other"))
 	_, err = checkSourcesOf("--data-dir", "state")
 	require.ErrorContains(t, err, "mount")
+}
+
+func TestSettingsFileThatIsNotReadIsPointedOut(t *testing.T) {
+	for name, c := range map[string]struct {
+		workDir, args string
+		err, warning  string
+	}{
+		"no flags":          {workDir: "node", err: "--config ."},
+		"in the folder":     {workDir: "node", args: "--data-dir data", warning: "--config ."},
+		"data elsewhere":    {workDir: "node", args: "--data-dir ../data", warning: "--config ."},
+		"from outside":      {args: "--data-dir node/data/", warning: "--config node"},
+		"the folder itself": {args: "--data-dir node", warning: "--config node"},
+		"restart":           {workDir: "node", args: "--data-dir used"},
+		"join":              {workDir: "node", args: "--data-dir data --join"},
+		"with the folder":   {workDir: "node", args: "--config ."},
+		"with the file":     {workDir: "node", args: "--config synod.yaml"},
+		"no file":           {args: "--data-dir data"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			require.NoError(t, os.MkdirAll("node/used", 0o700))
+			testenv.WriteFile(t, "node/used/DISK", nil)
+			testenv.WriteFile(t, "node/synod.yaml", []byte("data-dir: data"))
+			t.Chdir("./" + c.workDir)
+
+			f, err := checkSourcesOf(strings.Fields(c.args)...)
+			if c.err != "" {
+				require.ErrorContains(t, err, c.err)
+				return
+			}
+			require.NoError(t, err)
+			require.Equal(t, c.warning != "", len(f.warnings) > 0, "%v", f.warnings)
+			require.Contains(t, strings.Join(f.warnings, ""), c.warning)
+		})
+	}
 }
 
 func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
