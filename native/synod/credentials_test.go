@@ -50,6 +50,40 @@ func TestPasswordFromStandardInputIsUsedWholeOrRefused(t *testing.T) {
 	ctl(0, "", "user list", "--user=root:two words")
 }
 
+func TestByteOrderMarkIsDroppedOnlyFromANewPassword(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const mark = "\ufeff"
+	c := newLoneNode(t, "--bcrypt-cost", "4")
+	ctl := func(code int, input, line string) (warned bool) {
+		t.Helper()
+		args := strings.Fields("ctl " + line + " --endpoint " + c.addrs[0].client)
+		command := synod(t.Context(), args...)
+		command.Env = append(command.Env, "PATH="+os.Getenv("PATH")) // the prompt runs stty
+		command.Stdin = strings.NewReader(input)
+		out, _ := command.CombinedOutput()
+		require.Equal(t, code, command.ProcessState.ExitCode(), "%s <%q: %s", line, input, out)
+		return strings.Contains(string(out), "warning: the new password")
+	}
+	require.True(t, ctl(0, mark+"secret\r\n", "user add a --interactive=false"))
+	require.True(t, ctl(0, strings.Repeat(mark+"secret\r\n", 2), "user add b"))
+	require.True(t, ctl(0, "", "user add c:"+mark+"secret"))
+	require.True(t, ctl(0, "", "user add d --new-user-password "+mark+"secret"))
+	ctl(128, mark+"\n", "user add e --interactive=false")
+	ctl(128, "", "user add e:"+mark)
+
+	// An earlier release, or another client, has stored this password with its mark.
+	_, err := c.client(1).UserAdd(t.Context(), "root", mark+"old")
+	require.NoError(t, err)
+	ctl(0, "", "auth enable")
+	require.False(t, ctl(0, "", "user list --user root:"+mark+"old"))
+	require.False(t, ctl(0, "secret\n"+mark+"old\n",
+		"user passwd root --interactive=false --user root"))
+	for _, user := range []string{"a", "b", "c", "d", "root"} {
+		ctl(0, "", "user get "+user+" --user "+user+":secret")
+	}
+}
+
 func TestExpiredCAIsNamedAsTheCause(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()

@@ -19,6 +19,9 @@ import (
 // maxLineBytes exceeds the longest password, and lets three lines fit into any pipe.
 const maxLineBytes = 1024
 
+// byteOrderMark begins a file that Windows has saved as "UTF-8 with BOM".
+const byteOrderMark = "\ufeff"
+
 var (
 	errEmptyPassword = errors.New(
 		"the first line of standard input is empty; put the new password there")
@@ -26,12 +29,18 @@ var (
 		"the new password begins or ends with white space, which would be dropped; remove it")
 	errSplitPassword = errors.New(
 		"with --interactive=false, the new password must be one word in UTF-8; for a passphrase, leave out that flag, and enter it twice")
+	errOnlyByteOrderMark = errors.New(
+		"nothing was changed: the new password has only a byte order mark; check the file that it came from")
 	errLongLine = errors.New("a line of standard input is too long for a password")
 )
 
 // checkNewPassword reads and checks the new password that a command expects on standard input, if
 // any. It then replaces os.Stdin with a copy of the lines that etcdctl will read.
 func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
+	if err := cleanPasswordArgument(c, args); err != nil {
+		return err
+	}
+
 	prompts, _ := c.Flags().GetBool("interactive")
 	// At a terminal, etcdctl has to hide the input.
 	if !readsNewPassword(c, args) || (prompts && term.IsTerminal(int(os.Stdin.Fd()))) {
@@ -39,6 +48,7 @@ func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
 	}
 
 	password, err := readLine(os.Stdin)
+	password = dropByteOrderMark(c, password)
 	if err == nil {
 		err = checkPassword(password, prompts)
 	}
@@ -61,7 +71,48 @@ func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
 		}
 		lines = append(lines, line)
 	}
+	// The confirmation may come from the same file. A login's password stays as it is, because an
+	// earlier release may have stored it with the mark.
+	if prompts {
+		lines[1] = strings.TrimPrefix(lines[1], byteOrderMark)
+	}
 	return replaceStdin(strings.Join(lines, "\n") + "\n")
+}
+
+// cleanPasswordArgument drops a byte order mark from a new password on the command line, as in
+// `user add "ann:$(cat FILE)"`. It changes the flag or args[0].
+func cleanPasswordArgument(c *cobra.Command, args []string) error {
+	flag := c.Flags().Lookup("new-user-password")
+	if flag == nil || len(args) != 1 {
+		return nil
+	}
+
+	password := flag.Value.String()
+	name := args[0]
+	inFlag := password != ""
+	if !inFlag {
+		name, password, _ = strings.Cut(args[0], ":")
+	}
+	switch {
+	case !strings.HasPrefix(password, byteOrderMark):
+		return nil
+	case password == byteOrderMark:
+		return errOnlyByteOrderMark
+	case inFlag:
+		return flag.Value.Set(dropByteOrderMark(c, password))
+	}
+	args[0] = name + ":" + dropByteOrderMark(c, password)
+	return nil
+}
+
+// dropByteOrderMark returns a new password without the invisible mark, which nobody could type.
+func dropByteOrderMark(c *cobra.Command, password string) string {
+	password, found := strings.CutPrefix(password, byteOrderMark)
+	if found {
+		fmt.Fprintln(c.ErrOrStderr(),
+			"synod: warning: the new password began with a byte order mark, which was dropped; log in without it, and save its file as UTF-8 without a BOM")
+	}
+	return password
 }
 
 // readsNewPassword reports whether a command takes a user's new password from standard input.
