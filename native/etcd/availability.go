@@ -23,7 +23,6 @@ const (
 type monitoredNode interface {
 	impaired() bool      // something other than load would explain a read that gets no answer
 	refusesWrites() bool // it is a follower that cannot write its log
-	peersServe() bool    // a peer says that it serves, and none that it is still starting
 	// nextUpdate returns a channel that is closed when impaired may have changed, or nil if the
 	// caller has to poll.
 	nextUpdate() <-chan struct{}
@@ -49,19 +48,6 @@ func (n nodeAdapter) impaired() bool {
 func (n nodeAdapter) refusesWrites() bool {
 	s := n.Node.Status()
 	return n.health().Conditions().Fails(health.Writes) && s.Leader != s.Node
-}
-
-func (n nodeAdapter) peersServe() bool { return serveWithoutRefusing(n.health().PeerReports()) }
-
-// serveWithoutRefusing reports whether some of the nodes serve, and none has its startupGate closed.
-func serveWithoutRefusing(nodes []health.Report) (serve bool) {
-	for _, n := range nodes {
-		if n.Conditions.Has(health.Starting) || n.Conditions.Has(health.NotReady) {
-			return false
-		}
-		serve = serve || !n.Conditions.Fails(health.Reads|health.CaughtUp)
-	}
-	return serve
 }
 
 // strandedReporter is a Node that knows whether it has fallen behind while it cannot write its log.

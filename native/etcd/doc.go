@@ -101,17 +101,9 @@
 //     its log and is behind may never recover, so it ends such streams too.
 //   - Other clients may not retry, so their calls wait.
 //
-// Until the node has caught up for the first time, a [Frontend] sends other gRPC clients to its
-// peers too (see startup.go). Their connections then start again about three times a second, and
-// every new HTTP/2 connection waits 300 ms. These calls stay, as they would after the catch-up:
-//
-//   - Those of a library that is not known to repeat a refused call, and requests over 128 KiB.
-//   - With gRPC's C core, those that precede a call that this node has served.
-//   - Those of a client whose timeouts are all under half a second.
-//   - For 10 s, those of a client whose refused call has come back. A client that sends the same
-//     request several times a second, without a timeout, looks like that.
-//   - Those that do not require a leader, if the node hears no peer that serves, or hears one that
-//     is starting too.
+// A node that is catching up after its start follows the same rules, because it cannot know whether
+// a client, or a proxy in front of it, would repeat a refused call. However, it ends the streams of
+// other clients with "not ready" instead of "no leader", so that they resume (see startup.go).
 //
 // A [Frontend] also asks Go clients with leases, or with a password and a watch that keeps coming
 // back, to reconnect. It then delays new gRPC connections by up to a second, during which these

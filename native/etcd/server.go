@@ -112,19 +112,16 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 	}
 	set.serviceBase = e
 
-	redirectUnary, redirectStream := e.redirectUnary, e.redirectStream
-	if monitored, ok := node.(monitoredNode); ok && redirect {
-		go e.node.monitorAvailability(ctx, monitored)
-		gate := newStartupGate(e, monitored)
-		redirectUnary = gate.interceptUnary
-		redirectStream = gate.interceptStream
-	}
-
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
-		redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
-	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream,
-		redirectStream, leaderStreamInterceptor(e.node), e.checkStreamAccess)
+		e.redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
+	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream)
+	if monitored, ok := node.(monitoredNode); ok && redirect {
+		go e.node.monitorAvailability(ctx, monitored)
+		set.streamInterceptors = append(set.streamInterceptors, e.keepStreamsResumable)
+	}
+	set.streamInterceptors = append(set.streamInterceptors, e.redirectStream,
+		leaderStreamInterceptor(e.node), e.checkStreamAccess)
 
 	return set
 }

@@ -15,24 +15,36 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	_ "google.golang.org/grpc/health" // it enables health checks in clients
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
+	"google.golang.org/grpc/stats"
 
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/health"
+)
+
+const (
+	roundRobin        = `{"loadBalancingPolicy":"round_robin"}`
+	healthyRoundRobin = `{"loadBalancingPolicy":"round_robin","healthCheckConfig":{"serviceName":""}}`
 )
 
 // plainClient returns a gRPC connection that uses the first nodes in turn.
 func (c *troubledCluster) plainClient(nodes int) *grpc.ClientConn {
+	return c.plainClientWith(nodes, roundRobin)
+}
+
+func (c *troubledCluster) plainClientWith(nodes int, serviceConfig string,
+	options ...grpc.DialOption) *grpc.ClientConn {
 	var state resolver.State
 	for i := range nodes {
 		state.Addresses = append(state.Addresses, resolver.Address{Addr: fmt.Sprint("n:", i)})
 	}
 	addresses := manual.NewBuilderWithScheme("nodes")
 	addresses.InitialState(state)
-	conn, err := grpc.NewClient("nodes:///all", c.dialer(), grpc.WithResolvers(addresses),
+	options = append(options, c.dialer(), grpc.WithResolvers(addresses),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultServiceConfig(`{"loadBalancingPolicy":"round_robin"}`))
+		grpc.WithDefaultServiceConfig(serviceConfig))
+	conn, err := grpc.NewClient("nodes:///all", options...)
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
 	conn.Connect()
@@ -41,14 +53,9 @@ func (c *troubledCluster) plainClient(nodes int) *grpc.ClientConn {
 }
 
 // restart makes a node behave as if it had just started, until its trouble ends.
-func (n *troubledNode) restart(hearsPeers bool) {
+func (n *troubledNode) restart(why trouble) {
 	n.starting.Store(true)
-	n.hearsPeers.Store(hearsPeers)
-	if hearsPeers {
-		n.setTrouble(troubleLeaderLink)
-	} else {
-		n.setTrouble(troubleNoLeader)
-	}
+	n.setTrouble(why)
 }
 
 // untilUnavailable is how long a restarted troubledNode takes to become unavailable.
@@ -105,11 +112,12 @@ func requiringLeader(call func(context.Context) error) func(context.Context) err
 	return func(ctx context.Context) error { return call(clientv3.WithRequireLeader(ctx)) }
 }
 
-func TestPlainClientLeavesANodeThatCatchesUp(t *testing.T) {
+func TestClientThatChecksHealthAvoidsANodeThatCatchesUp(t *testing.T) {
 	for _, endpoints := range []int{2, 3} {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-			conn := c.plainClient(endpoints)
-			c.nodes[0].restart(true)
+			c.nodes[0].restart(troubleLeaderLink)
+			time.Sleep(untilUnavailable) // a real node fails the check from its start
+			conn := c.plainClientWith(endpoints, healthyRoundRobin)
 			require.Zero(t, countFailures(4*time.Second, 3*time.Second, putOn(conn, 0)))
 			require.Zero(t, countFailures(time.Second, 0, watchOn(conn)))
 
@@ -120,12 +128,28 @@ func TestPlainClientLeavesANodeThatCatchesUp(t *testing.T) {
 	}
 }
 
-func TestCallsThatRequireALeaderLeaveANodeThatStartsAlone(t *testing.T) {
+// attemptCounter is a stats.Handler that counts attempts, including gRPC's transparent retries.
+type attemptCounter struct{ attempts atomic.Int64 }
+
+func (*attemptCounter) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (*attemptCounter) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (*attemptCounter) HandleConn(context.Context, stats.ConnStats)                       {}
+
+func (a *attemptCounter) HandleRPC(_ context.Context, event stats.RPCStats) {
+	if _, begins := event.(*stats.Begin); begins {
+		a.attempts.Add(1)
+	}
+}
+
+func TestStartingNodeServesEachCallAtItsFirstAttempt(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		conn := c.plainClient(3)
-		c.nodes[0].restart(false)
-		require.Zero(t, countFailures(3*time.Second, 0, requiringLeader(watchOn(conn))))
-		require.Zero(t, countFailures(time.Second, time.Second, requiringLeader(putOn(conn, 0))))
+		var counter attemptCounter
+		conn := c.plainClientWith(1, roundRobin, grpc.WithStatsHandler(&counter))
+		c.nodes[0].restart(troubleLeaderLink)
+		time.Sleep(untilUnavailable)
+		time.AfterFunc(2*time.Second, c.heal)
+		require.Zero(t, countFailures(time.Second, 3*time.Second, putOn(conn, 0)))
+		require.EqualValues(t, 75, counter.attempts.Load())
 	})
 }
 
@@ -138,7 +162,7 @@ func TestPlainClientWithOneEndpointWaitsForTheCatchUp(t *testing.T) {
 				if kind == "watch" {
 					call = watchOn(conn)
 				}
-				c.nodes[0].restart(true)
+				c.nodes[0].restart(troubleLeaderLink)
 				time.Sleep(untilUnavailable)
 				time.AfterFunc(2*time.Second, c.heal)
 				require.Zero(t, countFailures(time.Second, timeout, call), "%s, %v", kind, timeout)
@@ -147,12 +171,12 @@ func TestPlainClientWithOneEndpointWaitsForTheCatchUp(t *testing.T) {
 	}
 }
 
-func TestCallThatCannotBeRepeatedStaysAtAStartingNode(t *testing.T) {
+func TestLargeOrUrgentCallWaitsAtAStartingNode(t *testing.T) {
 	const large, brief = 300 << 10, 300 * time.Millisecond
 	for bytes, timeout := range map[int]time.Duration{large: time.Minute, 0: brief} {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 			put := putOn(c.plainClient(1), bytes)
-			c.nodes[0].restart(true)
+			c.nodes[0].restart(troubleLeaderLink)
 			time.Sleep(untilUnavailable)
 			time.AfterFunc(brief/2, c.heal)
 			require.NoError(t, put(c.within(timeout)))
@@ -164,7 +188,7 @@ func TestPlainClientWaitsWhileTheWholeClusterStarts(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		put := putOn(c.plainClient(3), 0)
 		for _, n := range c.nodes {
-			n.restart(false)
+			n.restart(troubleNoLeader)
 		}
 		began := time.Now()
 		require.ErrorIs(t, put(t.Context()), rpctypes.ErrGRPCNoLeader)
@@ -178,7 +202,7 @@ func TestPlainClientWaitsWhileTheWholeClusterStarts(t *testing.T) {
 func TestStartingNodeStillServesItsOwnStateToAPlainClient(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		conn := c.plainClient(1)
-		c.nodes[0].restart(true)
+		c.nodes[0].restart(troubleLeaderLink)
 		time.Sleep(untilUnavailable)
 		ctx := c.within(time.Millisecond)
 		read := &pb.RangeRequest{Key: []byte("k"), Serializable: true}
@@ -191,21 +215,43 @@ func TestStartingNodeStillServesItsOwnStateToAPlainClient(t *testing.T) {
 	})
 }
 
+func TestBusyStartingNodeAnswersANewConnectionAtOnce(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		busy := putOn(c.plainClient(3), 0)
+		c.nodes[0].restart(troubleLeaderLink)
+		var load sync.WaitGroup
+		defer load.Wait()
+		load.Go(func() { countFailures(5*time.Second, time.Second, busy) })
+
+		for range 10 {
+			time.Sleep(500 * time.Millisecond)
+			diagnosis := pb.NewMaintenanceClient(c.plainClient(1))
+			_, err := diagnosis.Status(c.within(time.Millisecond), new(pb.StatusRequest))
+			require.NoError(t, err)
+		}
+	})
+}
+
 func TestStartingNodeDoesNotEndAWatchForGood(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		watch := requiringLeader(watchOn(c.plainClient(1)))
-		c.nodes[0].restart(false)
+		c.nodes[0].restart(troubleNoLeader)
 		require.ErrorIs(t, watch(t.Context()), nodeErrorToGRPC(ErrNotReady))
 	})
 }
 
-func TestCallsAreNotSentToPeersThatMayRefuseThem(t *testing.T) {
-	with := func(name health.Name) health.Report {
-		return health.Report{Conditions: health.Set{name.New()}}
+func TestWatchThatRequiresALeaderResumesAtAPeerOfAStartingNode(t *testing.T) {
+	for _, why := range []trouble{troubleNoLeader, troubleLeaderLink} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			watch := requiringLeader(watchOn(c.plainClient(3)))
+			c.nodes[0].restart(why)
+			time.Sleep(untilUnavailable)
+			for range 6 {
+				if err := watch(t.Context()); err != nil {
+					require.ErrorIs(t, err, nodeErrorToGRPC(ErrNotReady))
+					require.NoError(t, watch(t.Context()))
+				}
+			}
+		})
 	}
-	require.True(t, serveWithoutRefusing([]health.Report{{}, with(health.NoLeader)}))
-	require.False(t, serveWithoutRefusing(nil))
-	require.False(t, serveWithoutRefusing([]health.Report{with(health.NoLeader)}))
-	require.False(t, serveWithoutRefusing([]health.Report{{}, with(health.Starting)}))
-	require.False(t, serveWithoutRefusing([]health.Report{{}, with(health.NotReady)}))
 }

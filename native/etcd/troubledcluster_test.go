@@ -69,7 +69,6 @@ type troubledNode struct {
 	unavailable func() bool
 	hasRenewed  atomic.Bool
 	starting    atomic.Bool // it has not been without trouble since it started
-	hearsPeers  atomic.Bool // and they serve
 	done        chan struct{}
 	listener    *bufconn.Listener
 }
@@ -78,7 +77,6 @@ func (n *troubledNode) trouble() trouble      { return n.why.Load().(trouble) }
 func (n *troubledNode) logger() *slog.Logger  { return slog.New(slog.DiscardHandler) }
 func (n *troubledNode) Done() <-chan struct{} { return n.done }
 func (n *troubledNode) CaughtUp() bool        { return !n.starting.Load() }
-func (n *troubledNode) peersServe() bool      { return n.hearsPeers.Load() }
 func (n *troubledNode) MinLeaseTTL() int64    { return 1 }
 
 func (n *troubledNode) LeaseTimeLeft(kv.Lease) time.Duration { return 0 }

@@ -112,13 +112,13 @@ func TestCompactionDuringTheReadBarrierDoesNotCancelAWatch(t *testing.T) {
 	})
 }
 
-func TestRealNodesKnowThatTheyAreCurrentAndThatTheirPeersServe(t *testing.T) {
+func TestRealNodesKnowThatTheyAreCurrent(t *testing.T) {
 	t.Parallel()
 	c := newThreeNodeCluster(t)
 	for id := range c.peers {
 		n := c.node(id).(nodeAdapter)
 		require.Eventually(t, func() bool {
-			return time.Since(n.currentAt()) < maxOldEventAge && n.peersServe()
+			return time.Since(n.currentAt()) < maxOldEventAge
 		}, time.Minute, 10*time.Millisecond)
 	}
 }

@@ -1,6 +1,7 @@
 // Package programs contains only tests. They run programs that were written for etcd against a
 // three-node Synod cluster with TLS, while the leader is killed and all nodes are restarted. One
-// test also compares the h2spec results of Synod and etcd.
+// test sends writes through proxies while a node catches up, and another compares the h2spec
+// results of Synod and etcd.
 //
 //	make programs
 //

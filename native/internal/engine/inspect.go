@@ -25,9 +25,6 @@ func (n *Node) Health() *status.Status { return n.loop.statusReporter.Health(n.c
 // Conditions returns those conditions.
 func (n *Node) Conditions() health.Set { return n.Health().Conditions }
 
-// PeerReports implements base.Health.
-func (n *Node) PeerReports() []health.Report { return n.loop.statusReporter.Status().PeerReports }
-
 // CurrentAt implements base.Health.
 func (n *Node) CurrentAt() time.Time { return n.loop.statusReporter.CurrentAt() }
 

@@ -243,3 +243,7 @@ func TestRemediesSaveWritesBeforeTheyStopANode(t *testing.T) {
 		require.NotRegexp(t, "stop (it|all|the).*`synod backup", c.Do, c.Name)
 	}
 }
+
+func TestClientsThatCheckHealthAvoidAStartingNode(t *testing.T) {
+	require.True(t, Set{Starting.New()}.Fails(GRPC))
+}

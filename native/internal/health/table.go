@@ -107,7 +107,7 @@ var (
 	Starting = define(Kind{
 		Name:     "starting",
 		Severity: Critical,
-		Fails:    lagging | Unimpaired,
+		Fails:    lagging | Unimpaired | GRPC,
 		Passes:   true,
 		What:     "this node has not caught up since it started",
 		Do:       "wait",

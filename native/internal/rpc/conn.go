@@ -56,12 +56,6 @@ type conn struct {
 	frameWriter
 	bdpPing delayedBDPPing
 	connMemoryAndDeadlines
-
-	// These are for TurnAway, and mu guards them too.
-	settingsSentAt       time.Time
-	settingsAcknowledged bool
-	roundTrip            time.Duration // until that acknowledgment
-	departure            *departure    // the latest one, or nil
 }
 
 type connState uint8
@@ -147,7 +141,6 @@ func (c *conn) exchangePrefaces() bool {
 		settings = binary.BigEndian.AppendUint32(settings, s.Val)
 	}
 	c.mu.Lock()
-	c.settingsSentAt = time.Now()
 	c.queueFrame(http2.FrameSettings, 0, 0, settings)
 	c.queueUint32Frame(http2.FrameWindowUpdate, 0, connRecvWindow-initialWindow)
 	c.mu.Unlock()

@@ -14,8 +14,7 @@
 // Requests that are not gRPC go to an [http.Handler], so that an HTTP/2 proxy or client can reach
 // every path on the port.
 //
-// A handler can call [StepAside] to make its client prefer other servers for a moment. An interceptor
-// can call [TurnAway] to move the call itself too.
+// A handler can call [StepAside] to make its client prefer other servers for a moment.
 //
 // # Limits
 //

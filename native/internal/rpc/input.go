@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"net/http"
-	"time"
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
@@ -300,8 +299,6 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 
 func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
-		c.settingsAcknowledged = true
-		c.roundTrip = time.Since(c.settingsSentAt)
 		return nil
 	}
 

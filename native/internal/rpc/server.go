@@ -45,7 +45,6 @@ type Server struct {
 	methods                  map[string]*registeredMethod // by path: /package.Service/Method
 	httpHandler              http.Handler                 // nil if only gRPC is served
 	bytesReceived, bytesSent atomic.Uint64
-	refused                  refusedCalls
 
 	mu             sync.Mutex
 	conns          map[*conn]struct{}

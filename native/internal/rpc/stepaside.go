@@ -38,9 +38,8 @@ func StepAside(ctx context.Context, recovered <-chan struct{}) {
 	c.drain()
 }
 
-// delayHandshake waits if a client has just been told to step aside, or was turned away.
+// delayHandshake waits if a client has just been told to step aside.
 func (c *conn) delayHandshake() {
-	earliest := time.Now().Add(c.server.refused.handshakeDelay())
 	c.server.mu.Lock()
 	recent := time.Since(c.server.steppedAsideAt) < stepAsideTime
 	recovered := c.server.recovered
@@ -53,5 +52,4 @@ func (c *conn) delayHandshake() {
 			c.delayedAt = time.Time{} // the next fault must be able to move this client
 		}
 	}
-	time.Sleep(time.Until(earliest))
 }

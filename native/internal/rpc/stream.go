@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"io"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -21,16 +20,11 @@ type serverStream struct {
 	writable chan struct{} // signaled when the outgoing message has been sent
 
 	header, trailer metadata.MD // guarded by the connection's mu
-
-	// These are for TurnAway.
-	arrivedAt       time.Time
-	unaryRequest    []byte // nil if it is large
-	hasLargeRequest bool
 }
 
 // newServerStream creates the stream for a call. The caller holds the connection's mu.
 func newServerStream(call *Call) *serverStream {
-	s := &serverStream{call: call, arrivedAt: time.Now()}
+	s := &serverStream{call: call}
 	if call.httpResponse != nil || call.method.streamDesc != nil {
 		s.readable = make(chan struct{}, 1)
 		s.writable = make(chan struct{}, 1)
@@ -54,11 +48,6 @@ func signalNonBlocking(token chan struct{}) {
 }
 
 func (s *serverStream) serveUnary(request []byte) {
-	s.hasLargeRequest = len(request) > maxRepeatableBytes
-	if !s.hasLargeRequest {
-		s.unaryRequest = request
-	}
-
 	server := s.call.conn.server
 	m := s.call.method
 	decode := func(v any) error { return server.decodeMessage(request, v) }

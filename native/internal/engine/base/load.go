@@ -22,8 +22,6 @@ type Health interface {
 	NextUpdate() <-chan struct{}
 	AddConditions(func(*health.Set)) (remove func())
 	SetClockTolerance(time.Duration)
-	// PeerReports returns the recent reports of the peers that this node hears.
-	PeerReports() []health.Report
 	// CurrentAt returns when the node last had all that its leader reported as chosen. The result
 	// is zero shortly after a delay, because the reports themselves may then be old.
 	CurrentAt() time.Time
