@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -53,28 +55,11 @@ func (c *cluster) execute(id paxos.NodeID, command []byte) (r kv.Response) {
 // fillDisks writes new keys until the disks are full, and returns the number of keys.
 func (c *cluster) fillDisks(id paxos.NodeID) (keys int) {
 	value := strings.Repeat("x", 4000)
-	measurements := map[*Node]uint64{}
 	for c.execute(id, put(fmt.Sprintf("fill/%04d", keys), value)).Code != kv.NoSpace {
 		keys++
 		require.Less(c.t, keys, 2000, "the disk is never full")
-		// Much of the reserve depends on the segment size, which is tiny here. Unpaced writes
-		// would use it up whenever a measurement is a few milliseconds late.
-		if keys%5 == 0 {
-			c.awaitSpaceMeasurements(measurements)
-		}
 	}
 	return keys
-}
-
-// awaitSpaceMeasurements waits until each node has measured its free space since the previous call.
-// It keeps each node's number of measurements in counts.
-func (c *cluster) awaitSpaceMeasurements(counts map[*Node]uint64) {
-	c.t.Helper()
-	for _, n := range c.nodes {
-		count := &n.engine.Space().Measurements
-		c.eventually("a measurement of free space", func() bool { return count.Load() > counts[n] })
-		counts[n] = count.Load()
-	}
 }
 
 func deleteFillKeys() []byte {
@@ -117,6 +102,64 @@ func TestCommandNeedsDiskSpaceIfItOrAnyTransactionBranchAddsData(t *testing.T) {
 	require.False(t, commandAddsData(get("k")))
 }
 
+func TestGrowthCoversWhatACommandAddsToASnapshot(t *testing.T) {
+	const keptBytes = 1000
+	small := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("s")}}
+	large := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("k"), Value: make([]byte, keptBytes)}}
+	kept := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("k"), IgnoreValue: true}}
+	inner := kv.Request{Op: kv.OpTxn, Txn: &kv.Txn{Success: []kv.Request{small, kept}}}
+	store := kv.New(storeLimits)
+	snapshotBytes := func() int64 {
+		s := store.Stats()
+		return s.Bytes + snapshotBytesPerVersion*s.Versions + quotaBytesPerLease*int64(s.Leases)
+	}
+	for i, r := range []kv.Request{
+		small, large, kept,
+		{Op: kv.OpTxn, Txn: &kv.Txn{Success: []kv.Request{inner}}},
+		{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}},
+	} {
+		before := snapshotBytes()
+		decodeOK(t, store.ApplyOnce(1, uint64(i+1), encode(r), nil))
+		require.GreaterOrEqual(t, snapshotGrowth(&r, keptBytes), snapshotBytes()-before, i)
+	}
+	require.Zero(t, snapshotGrowth(&kv.Request{Op: kv.OpDelete}, keptBytes))
+}
+
+func TestBurstThroughAllNodesStopsWhereTheDisksAreNearlyFull(t *testing.T) {
+	t.Parallel()
+	const size, valueBytes = 2 << 20, 4000
+	disks := map[paxos.NodeID]*memfs.Disk{}
+	for id := range paxos.NodeID(3) {
+		disks[id+1] = memfs.New(size)
+	}
+	c := newCluster(t, 3, withMemoryDisks(disks))
+	c.startAll()
+	for id := range c.nodes {
+		c.execute(id, put("k", "v"))
+	}
+
+	var writers sync.WaitGroup
+	var keys atomic.Int64
+	for i := range 96 {
+		n := c.nodes[paxos.NodeID(i%3+1)]
+		writers.Go(func() {
+			for r := new(kv.Response); r.Code == kv.OK; {
+				key := fmt.Sprint("fill/", keys.Add(1))
+				b, err := n.Do(t.Context(), put(key, strings.Repeat("x", valueBytes)))
+				if err != nil || kv.DecodeResponse(b, r) != nil {
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
+
+	c.fillDisks(1) // in case an election has ended the burst early
+	promised := (size - 7*c.nodes[1].cfg.SegmentBytes/2) * 2 / 5
+	require.InEpsilon(t, promised, c.execute(1, countFillKeys()).Count*valueBytes, 0.08)
+	c.freeSpace(2)
+}
+
 func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 	t.Parallel()
 	disk := memfs.New(2 << 20)
@@ -128,8 +171,8 @@ func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 		if round == 1 { // a node can restart on a full disk
 			c.stop(1)
 			c.start(1)
-			// The node accepts a few writes until it has measured its space twice. Wait for the
-			// refusal here, or it could arrive after the deletion, and end the next round early.
+			// The node may accept a few writes, because a restart changes its files and its estimate
+			// of a snapshot.
 			require.Less(t, c.fillDisks(1), keys/2)
 		}
 		if round == 2 { // another program fills the disk; the log uses up its current file

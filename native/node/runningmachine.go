@@ -88,5 +88,14 @@ func (m *runningStateMachine) RefuseForSpace(command []byte) []byte {
 	return m.node.refuseCommandIfItAddsData(command)
 }
 
+// Growth implements base.SpaceLimiter.
+func (m *runningStateMachine) Growth(command []byte) int64 {
+	var r kv.Request
+	if kv.DecodeRequest(command, &r) != nil {
+		return 0
+	}
+	return snapshotGrowth(&r, int64(m.cfg.Limits.EntryBytes))
+}
+
 // OnDiverged implements base.DivergenceHandler.
 func (m *runningStateMachine) OnDiverged(nodes paxos.NodeSet) { m.node.onStoresDiverged(nodes) }

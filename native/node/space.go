@@ -110,6 +110,31 @@ func commandAddsData(command []byte) bool {
 		(r.Op == kv.OpPart && len(r.Part.Data) > 0))
 }
 
+// snapshotGrowth estimates how many bytes r adds to a snapshot. It assumes that a value that a put
+// keeps has the size keptBytes, because the event loop cannot look at the store.
+func snapshotGrowth(r *kv.Request, keptBytes int64) (growth int64) {
+	const overhead = snapshotBytesPerVersion + snapshotBytesPerReply
+	switch {
+	case r.Op == kv.OpPut && r.Put.IgnoreValue:
+		return overhead + r.PutBytes() + keptBytes
+	case r.Op == kv.OpPut:
+		return overhead + r.PutBytes()
+	case r.Op == kv.OpLeaseGrant:
+		return overhead + quotaBytesPerLease
+	case r.Op == kv.OpPart:
+		return int64(len(r.Part.Data))
+	case r.Op == kv.OpTxn && r.Txn != nil:
+		for _, branch := range [...][]kv.Request{r.Txn.Success, r.Txn.Failure} {
+			sum := int64(0)
+			for i := range branch {
+				sum += snapshotGrowth(&branch[i], keptBytes)
+			}
+			growth = max(growth, sum)
+		}
+	}
+	return growth
+}
+
 // hasSpace reports whether any command that puts at most putBytes can be proposed without further
 // checks for space.
 func (n *Node) hasSpace(s *kv.Stats, putBytes int64) bool {

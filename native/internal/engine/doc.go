@@ -103,6 +103,7 @@
 //	holding commands until they are durable   apply/durability.go    holdUntilDurable
 //	writing snapshots and truncating the log  storage/snapshots.go   startIfDue
 //	reserving space for the next snapshot     storage/space.go       onFreeDiskSpaceMeasured
+//	keeping a burst out of that space         request/growth.go      hasDiskSpaceFor
 //	refusing writes when voters lack space    lowspace.go            updateWriteRefusal
 //	measuring the time without a leader       outages.go             updateLeaderlessTime
 //	reading old log entries for a peer        storage/supply.go      readCatchUpData

@@ -234,6 +234,8 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	}
 	levelRises := l.initialLevel.advance(now)
 
+	l.lowSpace.updateWriteRefusal()
+
 	// Processing the output may unblock more requests, so repeat while it does. Newly chosen slots
 	// let the leader propose more commands, and a confirmed batch of reads lets the next batch
 	// start.

@@ -1,18 +1,31 @@
 package engine
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/frame"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-type fakeSpace struct{ low, refusing bool }
+type fakeSpace struct {
+	low, refusing bool
+	budget, used  int64 // a budget of 0 stands for plenty
+}
 
-func (s *fakeSpace) Low() bool                                 { return s.low }
-func (s *fakeSpace) NoteCluster(_ paxos.NodeSet, refuses bool) { s.refusing = refuses }
+func (s *fakeSpace) Low() bool           { return s.low }
+func (s *fakeSpace) RefusesWrites() bool { return s.refusing }
+func (s *fakeSpace) Budget() int64       { return cmp.Or(s.budget, storage.Plenty) }
+func (s *fakeSpace) BudgetUsed() int64   { return s.used }
+
+func (s *fakeSpace) NoteCluster(_ paxos.NodeSet, spareBytes int64) { s.refusing = spareBytes < 0 }
+
+func reportWith(flags frame.Flags) *frame.Frame {
+	return &frame.Frame{Kind: frame.Health, Flags: flags}
+}
 
 func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -33,7 +46,7 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 		for id := paxos.NodeID(2); id <= 4; id++ {
 			f.network.peers[id].Up = !c.down.Has(id)
 			if c.lacking.Has(id) {
-				d.onPeerReport(id, frame.LacksSpace)
+				d.onPeerReport(id, reportWith(frame.LacksSpace))
 			}
 		}
 		f.Turn.Now += c.after
@@ -44,19 +57,70 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 
 func TestRepeatedLowDiskSpaceReportIsNotTreatedAsAChange(t *testing.T) {
 	var d lowSpaceTracker
-	require.True(t, d.onPeerReport(2, frame.LacksSpace))
-	require.False(t, d.onPeerReport(2, frame.LacksSpace))
-	require.True(t, d.onPeerReport(2, frame.WantsNote))
+	require.True(t, d.onPeerReport(2, reportWith(frame.LacksSpace)))
+	require.False(t, d.onPeerReport(2, reportWith(frame.LacksSpace)))
+	require.True(t, d.onPeerReport(2, reportWith(frame.WantsNote)))
 	require.Zero(t, d.lowPeers)
 }
 
 func TestLowDiskSpaceReportIsForgottenWhenThePeerIsDowngraded(t *testing.T) {
 	f := newFixture(t)
 	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{low: true})
-	d.onPeerReport(2, frame.LacksSpace)
+	d.onPeerReport(2, reportWith(frame.LacksSpace))
 	f.connect(2, diskOf(2), 0)
 	d.broadcastSpaceStatus(f.network.Status(), frame.WantsNote)
 	require.Zero(t, d.lowPeers, "an older release would never withdraw the report")
 	require.Empty(t, f.network.sent[2])
 	require.Equal(t, frame.LacksSpace|frame.WantsNote, f.network.sent[3][0].Flags)
+}
+
+func TestBudgetIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
+	f := newFixture(t)
+	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{budget: 1000})
+	f.connect(2, diskOf(2), 3)
+	d.broadcastSpaceStatus(f.network.Status(), 0)
+	require.Equal(t, frame.Health, f.network.sent[2][0].Kind)
+	require.EqualValues(t, 1000, f.network.sent[3][0].Budget)
+}
+
+func TestBudgetEndsWithAPlainReportOrADowngrade(t *testing.T) {
+	f := newFixture(t)
+	d := newLowSpaceTracker(f.Context, f.peers, new(fakeSpace))
+	limited := &frame.Frame{Kind: frame.HealthAndBudget, Flags: frame.RefusesWrites, Budget: 1}
+	d.onPeerReport(2, limited)
+	d.onPeerReport(3, limited)
+	d.onPeerReport(2, reportWith(0))
+	f.connect(3, diskOf(3), 0)
+	d.broadcastSpaceStatus(f.network.Status(), 0)
+	require.Zero(t, d.limitedPeers|d.refusingPeers)
+}
+
+func TestFollowerWithAnOldLargeStateRefusesNothingForItsPeers(t *testing.T) {
+	f, space := newFixture(t), &fakeSpace{budget: 1000, used: 2000}
+	d := newLowSpaceTracker(f.Context, f.peers, space)
+	for id := paxos.NodeID(2); id <= 3; id++ {
+		d.onPeerReport(id, &frame.Frame{Kind: frame.HealthAndBudget, Budget: 1000})
+	}
+	d.broadcastSpaceStatus(f.network.Status(), 0)
+	require.False(t, space.refusing)
+}
+
+func TestFollowerRefusesWritesOnlyWithItsOwnLeader(t *testing.T) {
+	f, space := newFixture(t), new(fakeSpace)
+	d := newLowSpaceTracker(f.Context, f.peers, space)
+	f.Replica.Receive(f.Turn.Now, &paxos.Message{Kind: paxos.Beat, From: 2, To: 1, Life: 1,
+		Ballot: paxos.NewBallot(1, 1, 2)})
+	require.EqualValues(t, 2, f.Replica.LiveLeader())
+
+	d.onPeerReport(3, reportWith(frame.RefusesWrites))
+	d.broadcastSpaceStatus(f.network.Status(), 0)
+	require.False(t, space.refusing)
+
+	d.onPeerReport(2, reportWith(frame.RefusesWrites))
+	d.updateWriteRefusal()
+	require.True(t, space.refusing)
+
+	d.onPeerReport(2, reportWith(0))
+	d.updateWriteRefusal()
+	require.False(t, space.refusing)
 }

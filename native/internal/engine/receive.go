@@ -113,11 +113,11 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		}
 	case frame.Fill:
 		l.proposeNoops(f.Index)
-	case frame.Health:
+	case frame.Health, frame.HealthAndBudget:
 		l.statusReporter.OnPeerHealth(p.from, frame.DecodeHealth(f.Body))
 		fallthrough
 	case frame.Condition:
-		if l.lowSpace.onPeerReport(p.from, f.Flags) {
+		if l.lowSpace.onPeerReport(p.from, f) {
 			l.reportStatusAt = 0
 		}
 		if f.Flags&frame.Restores != 0 {

@@ -123,7 +123,7 @@ func Regressions() []Regression {
 		leadershipRegressionScripts(), slowLinksRegressionScripts(),
 		siteRegressionScripts(), failoverRegressionScripts(),
 		replacementRegressionScripts(), divergenceRegressionScripts(),
-		oldVoteRegressionScripts(), leaseRegressionScripts())...)
+		oldVoteRegressionScripts(), leaseRegressionScripts(), burstRegressionScripts())...)
 }
 
 // Run runs the script in an idle cluster that node 1 leads. The seed varies only details, such as

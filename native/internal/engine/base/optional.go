@@ -33,6 +33,9 @@ type SpaceLimiter interface {
 	// RefuseForSpace returns the response with which to reject a command, or nil if the command may
 	// be proposed. A peer that forwarded the command receives a plain refusal instead.
 	RefuseForSpace(command []byte) []byte
+	// Growth estimates generously how many bytes a command adds to a snapshot. It returns 0 for a
+	// command that adds no data.
+	Growth(command []byte) int64
 }
 
 // An EmptinessReporter knows whether it holds any data.

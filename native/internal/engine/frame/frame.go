@@ -35,7 +35,8 @@
 //
 // The following kinds are sent only to nodes whose handshake announces revision 1 or later:
 //
-//	16 condition          flags (1): 1 the sender lacks disk space, 2 the sender wants a note
+//	16 condition          flags (1): 1 the sender lacks disk space, 2 the sender wants a note,
+//	                      4 it restores a snapshot, 8 it leads and refuses writes for lack of space
 //	17 note               data from the sender's state machine for the receiver's
 //	18 timed forward      the client's remaining timeout in milliseconds (4), then as in
 //	                      "forward"; a timeout of 0 withdraws the command
@@ -56,6 +57,11 @@
 //	                      that are heard (2), silent (2), connected (2) and unreached (2), 1 if
 //	                      the sender has just started, then the names of its conditions,
 //	                      separated by spaces
+//
+// Revision 4 adds a frame that replaces "health" while the sender's disk could soon fill up:
+//
+//	25 health and budget  the bytes that the sender's disk has for the state (8), then as in
+//	                      "health"
 package frame
 
 import (
@@ -97,12 +103,13 @@ const (
 	Candidacy
 	VouchedRead
 	Health
+	HealthAndBudget
 	numKinds
 )
 
 // Revision is the version of the set of frame kinds that this program understands. Nodes announce
 // it in their handshakes.
-const Revision = 3
+const Revision = 4
 
 const (
 	headerSize = 1 + 8
@@ -143,9 +150,10 @@ func TagOf(id paxos.ClusterID) Tag { return Tag(id[:8]) }
 var (
 	le = binary.LittleEndian
 
-	errWrongLength = errors.New("node: frame: wrong length")
-	errUnknownKind = errors.New("node: frame: unknown kind")
-	errInvalidText = errors.New("node: frame: a string is too long or not valid UTF-8")
+	errWrongLength    = errors.New("node: frame: wrong length")
+	errUnknownKind    = errors.New("node: frame: unknown kind")
+	errNegativeBudget = errors.New("node: frame: the budget is negative")
+	errInvalidText    = errors.New("node: frame: a string is too long or not valid UTF-8")
 )
 
 func appendHeader(dst []byte, kind Kind, t Tag) []byte {
@@ -189,7 +197,8 @@ type Flags uint8
 const (
 	LacksSpace Flags = 1 << iota
 	WantsNote
-	Restores // a salvage is restoring a snapshot, and will need the log that follows it
+	Restores      // a salvage is restoring a snapshot, and will need the log that follows it
+	RefusesWrites // the sender leads, and too few voters have space for more data
 )
 
 // AppendCondition appends a frame with the sender's status flags, such as whether it lacks disk
@@ -288,6 +297,7 @@ type Frame struct {
 	Absent       paxos.NodeID // the node that an AboutAbsent or Name frame describes
 	State        StateReport
 	Flags        Flags
+	Budget       int64 // see storage.Space.Budget
 	Fitness      Fitness
 	TimeLeft     time.Duration // the client's remaining timeout, in a timed forward
 }
@@ -331,6 +341,14 @@ func Decode(b []byte) (f Frame, err error) {
 		f.Flags = Flags(b[headerSize])
 		f.Body = b[headerSize+1:]
 		return f, validateHealth(b)
+	case f.Kind == HealthAndBudget && len(b) >= healthHeaderSize+budgetSize:
+		f.Budget = int64(le.Uint64(b[headerSize:]))
+		f.Flags = Flags(b[headerSize+budgetSize])
+		f.Body = b[headerSize+budgetSize+1:]
+		if f.Budget < 0 {
+			return f, errNegativeBudget
+		}
+		return f, validateHealth(b[budgetSize:])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
 		f.ID = decodeRequestID(b[headerSize:])
 		f.Outcome = Outcome(b[forwardResultSize-1])

@@ -44,6 +44,8 @@ func sampleFrames() [][]byte {
 		AppendHealth(nil, t, LacksSpace, &HealthReport{UnixMilli: 1 << 40,
 			Links:      health.Links{Heard: 2, Silent: 4, Connected: 8, Unreached: 16, Fresh: true},
 			Conditions: []string{"disk_full", "starting"}}),
+		AppendHealthAndBudget(nil, t, 1<<27, RefusesWrites, &HealthReport{UnixMilli: 1 << 40,
+			Conditions: []string{"starting"}}),
 	}
 }
 
@@ -149,6 +151,9 @@ func FuzzFrameDecodingNeverPanics(f *testing.F) {
 			again = AppendTimedForward(nil, got.Tag, got.TimeLeft, got.Ballot, got.ID, got.Body)
 		case Health:
 			again = AppendHealth(nil, got.Tag, got.Flags, new(DecodeHealth(got.Body)))
+		case HealthAndBudget:
+			again = AppendHealthAndBudget(nil, got.Tag, got.Budget, got.Flags,
+				new(DecodeHealth(got.Body)))
 		case Condition:
 			again = AppendCondition(nil, got.Tag, got.Flags)
 		case Candidacy:

@@ -10,6 +10,7 @@ import (
 
 const (
 	healthHeaderSize  = headerSize + 1 + 8 + 4*2 + 1
+	budgetSize        = 8
 	maxConditionBytes = 2 << 10
 )
 
@@ -22,7 +23,18 @@ type HealthReport struct {
 
 // AppendHealth appends a frame of kind Health, which extends one of kind Condition.
 func AppendHealth(dst []byte, t Tag, f Flags, h *HealthReport) []byte {
-	dst = le.AppendUint64(append(appendHeader(dst, Health, t), byte(f)), uint64(h.UnixMilli))
+	return appendHealthBody(appendHeader(dst, Health, t), f, h)
+}
+
+// AppendHealthAndBudget is like AppendHealth, but adds the bytes that the sender's disk has for the
+// state.
+func AppendHealthAndBudget(dst []byte, t Tag, budget int64, f Flags, h *HealthReport) []byte {
+	dst = le.AppendUint64(appendHeader(dst, HealthAndBudget, t), uint64(budget))
+	return appendHealthBody(dst, f, h)
+}
+
+func appendHealthBody(dst []byte, f Flags, h *HealthReport) []byte {
+	dst = le.AppendUint64(append(dst, byte(f)), uint64(h.UnixMilli))
 	l := &h.Links
 	for _, set := range [...]paxos.NodeSet{l.Heard, l.Silent, l.Connected, l.Unreached} {
 		dst = le.AppendUint16(dst, uint16(set))
@@ -34,7 +46,7 @@ func AppendHealth(dst []byte, t Tag, f Flags, h *HealthReport) []byte {
 	return append(append(dst, fresh), strings.Join(h.Conditions, " ")...)
 }
 
-// DecodeHealth decodes the Body of a frame of kind Health, which Decode has validated.
+// DecodeHealth decodes the Body of either kind of health frame, which Decode has validated.
 func DecodeHealth(b []byte) HealthReport {
 	set := func(at int) paxos.NodeSet { return paxos.NodeSet(le.Uint16(b[at:])) }
 	h := HealthReport{

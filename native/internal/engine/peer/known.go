@@ -18,6 +18,9 @@ func (p *Peers) Latest() paxos.NodeSet { return p.supportsRevision2 }
 // SharingHealth returns the nodes that also understand the frame of revision 3.
 func (p *Peers) SharingHealth() paxos.NodeSet { return p.supportsRevision3 }
 
+// SharingBudgets returns the nodes that also understand the frame of revision 4.
+func (p *Peers) SharingBudgets() paxos.NodeSet { return p.supportsRevision4 }
+
 // Process returns the random number that identifies a peer's process. It changes when the peer
 // restarts.
 func (p *Peers) Process(id paxos.NodeID) uint64 { return p.processIDs[id] }

@@ -36,7 +36,7 @@ type Peers struct {
 	clusterTag                           frame.Tag
 	duplicateDiskReason                  string
 	supportsRevision1, supportsRevision2 paxos.NodeSet
-	supportsRevision3                    paxos.NodeSet
+	supportsRevision3, supportsRevision4 paxos.NodeSet
 	excludedPeers                        paxos.NodeSet
 	selfRemoved                          bool
 	processIDs                           [paxos.MaxNodes]uint64
@@ -222,6 +222,10 @@ func (p *Peers) NoteHello(h *wire.Hello) {
 	p.supportsRevision3 = p.supportsRevision3.Without(id)
 	if h.Messages >= 3 {
 		p.supportsRevision3 = p.supportsRevision3.With(id)
+	}
+	p.supportsRevision4 = p.supportsRevision4.Without(id)
+	if h.Messages >= 4 {
+		p.supportsRevision4 = p.supportsRevision4.With(id)
 	}
 	if Dialable(h.Address) {
 		p.peerInfo.Nodes[id].Address = h.Address

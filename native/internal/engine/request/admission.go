@@ -50,6 +50,7 @@ type admissionState struct {
 	leaderSeen  paxos.Time   // when a leader was last known
 
 	lastProposedSlot paxos.Slot // at a leader, the slot of the last command that it proposed
+	pendingGrowth    pendingGrowth
 }
 
 // Add queues new commands of this node's clients.
@@ -160,6 +161,7 @@ func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 		ps.window = congestionWindow{target: ps.window.target}
 		ps.work = workLimit{}
 		ps.lastProposedSlot = 0
+		ps.pendingGrowth = pendingGrowth{}
 	}
 	// A wait for a leader says nothing about the load.
 	if ps.ballot != ballot || leader == paxos.NoNode {
@@ -208,6 +210,8 @@ func (ps *Proposals) hasRoomFor(now paxos.Time, p *Proposal, leader paxos.NodeID
 		return false
 	case p.urgent:
 		return true
+	case leads && !ps.hasDiskSpaceFor(p):
+		return false
 	case leads && ps.lastProposedSlot >= ps.applyQueue.Applied+paxos.Slot(backlog),
 		!leads && (w.inFlightCommands >= backlog || w.inFlightBytes >= maxForwardedBytes ||
 			ps.peers.Congested(leader)):
@@ -333,14 +337,15 @@ func (ps *Proposals) strandedByDisk() bool {
 		(!ps.replica.IsOpen() || ps.replica.Role() != paxos.Leader || ps.storage.HasOnlyCopy())
 }
 
-// refuseIfLowOnSpace fails a queued command for lack of disk space, and reports whether it did. It
-// never fails a command that an earlier leader may have received, because that command may still
-// take effect.
+// refuseIfLowOnSpace fails a queued command for lack of disk space, and reports whether it did. A
+// command that an earlier leader may have received can still take effect, so it gets no refusal.
 func (ps *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 	space := ps.storage.Space
+	leaderRefuses := space.RefusesWrites() && ps.replica.Role() == paxos.Leader
 	switch {
-	case p.inDoubt:
+	case p.inDoubt && !leaderRefuses:
 		return false
+	case p.inDoubt: // proposing it again could use up the space for deletions
 	case ps.strandedByDisk():
 		ps.fail(p, base.ErrUnwritable)
 		return true
@@ -358,10 +363,15 @@ func (ps *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 		return false
 	}
 	response := limiter.RefuseForSpace(p.command)
-	if response != nil {
+	switch {
+	case response == nil:
+		return false
+	case p.inDoubt:
+		ps.fail(p, base.ErrDiskFull) // its outcome is unknown
+	default:
 		ps.finish(p, response, nil)
 	}
-	return response != nil
+	return true
 }
 
 // refuseIfTooLate refuses a queued command that has less than the time needs left, and reports

@@ -284,6 +284,7 @@ func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, ps.replica.Ballot(), now
 		p.deadline = now + 2*ps.noLeaderTimeout
 		ps.lastProposedSlot = slot
+		ps.noteGrowth(p)
 		ps.window.noteCommandSent(now, uint64(slot), len(p.command))
 	} else {
 		p.state, p.ballot = proposalForwarded, ps.replica.Ballot()

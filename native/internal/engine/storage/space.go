@@ -30,15 +30,12 @@ const (
 //
 // Space also detects a stalled disk, and a directory that has vanished.
 type Space struct {
-	// Measurements counts the measurements that have taken effect. Any goroutine may read it.
-	Measurements atomic.Uint64
-
 	storage *Storage
 
 	measureAt           paxos.Time
 	logBytesAtLastCheck int64 // Journal.appendedBytes at the last measurement
-	wasLow              bool  // the last measurement found too little space
-	shortfallBytes      int64 // the number of bytes that are missing
+	capacity            diskCapacity
+	quorumSpareBytes    int64 // see NoteCluster
 	healthChanged       bool  // the result of Conditions has changed since Changed was called
 
 	fullSince             paxos.Time // since when the log waits for space; 0 if it does not
@@ -63,13 +60,13 @@ type Space struct {
 type diskSpaceSample struct {
 	valid                bool
 	freeBytes            int64
-	usedBytes            int64 // size of the node's files; measured only when space is short
+	capacityBytes        int64 // the free space plus the node's files, or Plenty
 	partialSnapshotBytes int64 // the size of the snapshot that is being written
 	hasSpareSegment      bool
 }
 
 func newDiskSpaceMonitor(s *Storage) *Space {
-	k := &Space{storage: s}
+	k := &Space{storage: s, quorumSpareBytes: Plenty}
 	k.measureJob = base.Job{
 		Kind: base.DiskJob,
 		Work: k.measureFreeDiskSpace,
@@ -154,14 +151,21 @@ func (sp *Space) hasSpaceLimiter() bool {
 	return ok
 }
 
-// NoteCluster records which voters lack disk space. refuses is true if the remaining voters cannot
-// form a quorum, so that commands that add data must be refused.
-func (sp *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
+// NoteCluster records which voters lack disk space, and how much of its budget every member of some
+// quorum has left. If that is negative, commands that add data must be refused.
+func (sp *Space) NoteCluster(lacking paxos.NodeSet, spareBytes int64) {
+	sp.quorumSpareBytes = spareBytes
+	refuses := spareBytes < 0
+	if lacking == sp.votersLowOnSpace && refuses == sp.refusesWrites.Load() {
+		return
+	}
+
 	sp.votersLowOnSpace = lacking
-	sp.anyVoterLow.Store(lacking != 0)
+	sp.anyVoterLow.Store(lacking != 0 || refuses)
 	if sp.refusesWrites.Swap(refuses) == refuses || !sp.hasSpaceLimiter() {
 		return
 	}
+	sp.healthChanged = true
 	if refuses {
 		sp.storage.cfg.Logger.Warn(sp.writesRefusedWarning().String())
 	} else {
@@ -188,6 +192,7 @@ func (sp *Space) checkDiskHealth() {
 		sp.measureAt = 0
 	}
 	sp.updateDiskFullFlag()
+	sp.updateLowDiskSpaceFlag()
 
 	if sp.measureJob.Running() || sp.storage.shutdown.checksDirectory() || !sp.isMeasurementDue() {
 		return
@@ -195,15 +200,8 @@ func (sp *Space) checkDiskHealth() {
 	sp.measureAt = now + spaceCheckInterval
 	sp.logBytesAtLastCheck = j.appendedBytes
 
-	// The disk must hold the last snapshot and the next one, plus three log segments: the current
-	// one, the next one, and one that no snapshot covers yet. It also needs space for the commands
-	// that are in flight when writes start to be refused, and for deleting all data.
-	segment := sp.storage.cfg.SegmentBytes
-	state := &sp.storage.applyQueue.Summary
-	sp.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
-	sp.minCapacityBytes = 2*sp.nextSnapshotBytes + sp.nextSnapshotBytes/4 + state.DeletionBytes +
-		3*segment + segment/4
-
+	sp.nextSnapshotBytes = sp.expectedSnapshotBytes()
+	sp.minCapacityBytes = sp.fixedBytes() + sp.BudgetUsed()
 	sp.directoryCheck = sp.storage.newDirectoryCheck(false)
 	sp.storage.loopTurn.Start(&sp.measureJob)
 }
@@ -217,7 +215,7 @@ func (sp *Space) isMeasurementDue() bool {
 	}
 
 	// A node in trouble must notice quickly when the trouble is confirmed or ends.
-	isTroubled := sp.wasLow || sp.fullSince != 0 || s.lacksDirectory()
+	isTroubled := sp.lacksSpaceWith(sp.capacity.lowest()) || sp.fullSince != 0 || s.lacksDirectory()
 	isWriting := appended > 0 || s.Snapshots.writing
 	if isTroubled || isWriting {
 		return s.loopTurn.Now >= sp.measureAt
@@ -247,8 +245,15 @@ func (sp *Space) measureFreeDiskSpace() {
 	if !known {
 		m.freeBytes = math.MaxInt64 / 4 // assume plenty; a full disk will show up as a failed write
 	}
-	if m.freeBytes < sp.minCapacityBytes {
-		m.usedBytes = log.Taken()
+
+	m.capacityBytes = Plenty
+	if m.freeBytes < sp.minCapacityBytes+plentyWindows*int64(sp.storage.cfg.Limits.WindowBytes) {
+		used := log.Taken()
+		// A file that has grown or appeared meanwhile must not count as both free and used.
+		if later, known := log.Free(); known {
+			free = min(free, later)
+		}
+		m.capacityBytes = free + used
 	}
 	sp.measurement = m
 }
@@ -269,12 +274,15 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 	}
 
 	sp.scarce.Store(m.freeBytes < sp.minCapacityBytes+s.cfg.SegmentBytes)
-	sp.shortfallBytes = max(sp.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
-	// A file that was just removed may count as neither free nor used, so require two consecutive
-	// measurements that find too little space.
-	lacked := sp.wasLow
-	sp.wasLow = sp.shortfallBytes > 0
-	sp.setLowDiskSpaceFlag((lacked && sp.wasLow) || sp.diskFull.Load())
+	hadPlenty := sp.Budget() == Plenty
+	sp.capacity.add(m.capacityBytes)
+	sp.updateLowDiskSpaceFlag()
+	if hadPlenty && sp.Budget() != Plenty {
+		sp.healthChanged = true // the leader needs the budget before a burst arrives
+	}
+	if sp.lacksSpaceWith(sp.capacity.median()) && !sp.lacksSpaceWith(m.capacityBytes) {
+		sp.measureAt = 0 // confirm at once that space has been freed
+	}
 
 	free := m.freeBytes + m.partialSnapshotBytes
 	segment := s.cfg.SegmentBytes
@@ -285,7 +293,6 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 	sp.needsEarlyCleanup.Store(s.Journal.diskFull || sp.belowReserve.Load() ||
 		next < sp.nextSnapshotBytes+segment)
 	s.Log.KeepFree(s.Snapshots.bytesToReserve(free, sp.nextSnapshotBytes))
-	sp.Measurements.Add(1)
 	return nil
 }
 
@@ -349,11 +356,14 @@ func (sp *Space) updateWriteStallFlag() {
 	}
 }
 
-func (sp *Space) setLowDiskSpaceFlag(lacks bool) {
-	if sp.belowReserve.Swap(lacks) == lacks {
+// updateLowDiskSpaceFlag runs in every turn, because the state can grow far between measurements.
+func (sp *Space) updateLowDiskSpaceFlag() {
+	lacks := sp.shortfallBytes() > 0 || (sp.diskFull.Load() && sp.capacity.measured)
+	if sp.belowReserve.Load() == lacks {
 		return
 	}
 
+	sp.belowReserve.Store(lacks)
 	sp.healthChanged = true
 	c := sp.storage.cfg
 	if lacks {
@@ -365,7 +375,7 @@ func (sp *Space) setLowDiskSpaceFlag(lacks bool) {
 
 // refusesDespiteFreeSpace reports whether the log waits although enough bytes seem to be free.
 func (sp *Space) refusesDespiteFreeSpace() bool {
-	return sp.diskFull.Load() && sp.shortfallBytes == 0
+	return sp.diskFull.Load() && sp.shortfallBytes() == 0
 }
 
 func (sp *Space) fullDiskWarning() health.Condition {
@@ -382,10 +392,13 @@ func (sp *Space) lowDiskSpaceWarning() health.Condition {
 		return sp.fullDiskWarning()
 	}
 	return health.DiskNearlyFull.New().Advising("free %d MiB, or this node will soon be unable to vote",
-		(sp.shortfallBytes>>20)+1)
+		(sp.shortfallBytes()>>20)+1)
 }
 
 func (sp *Space) writesRefusedWarning() health.Condition {
+	if sp.votersLowOnSpace == 0 { // only the leader knows which nodes lack space
+		return health.ClusterOutOfSpace.New()
+	}
 	return health.ClusterOutOfSpace.New().Advising("free space on node %s, or delete keys and compact",
 		base.NodesText(sp.votersLowOnSpace))
 }
