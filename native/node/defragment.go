@@ -4,14 +4,19 @@ import (
 	"cmp"
 	"context"
 	"runtime/debug"
+	"time"
 
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // Defragment releases the disk space and memory that this node no longer needs, and returns when it
 // is done. It waits until compacted versions have been freed, replaces all snapshots and closed log
-// files with one new snapshot, and returns free memory to the operating system. The node keeps
-// serving clients in the meantime.
+// files with one new snapshot, and returns free memory to the operating system. If deleted values
+// have left much memory unused, it first moves the others closer together. The node keeps serving
+// clients in the meantime.
+//
+// If only the work on memory remains when the deadline of ctx is near, Defragment succeeds, and that
+// work continues in the background.
 //
 // Freeing compacted versions requires a leader, so Defragment may return ErrNoLeader. It may also
 // return ErrStopped, a disk error, the error of ctx, or an error of ReadLocal.
@@ -26,7 +31,26 @@ func (n *Node) Defragment(ctx context.Context) error {
 	if err := n.engine.Rewrite(ctx); err != nil {
 		return err
 	}
-	debug.FreeOSMemory()
+	return n.releaseMemory(ctx)
+}
+
+// releaseMemory returns the memory of deleted values and of garbage to the operating system.
+func (n *Node) releaseMemory(ctx context.Context) error {
+	done := make(chan struct{})
+	n.cfg.Env.Go(func() {
+		defer close(done)
+		n.repackIfWorthwhile(n.engine.Context())
+		debug.FreeOSMemory()
+	})
+
+	// A large store can take longer than a client's usual timeout, which must not fail a cron job.
+	var limit time.Duration
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = max(time.Until(deadline)*3/4, time.Nanosecond)
+	}
+	if err := n.engine.Wait(ctx, done, limit); err != base.ErrTimeout {
+		return err
+	}
 	return nil
 }
 

@@ -25,6 +25,7 @@ type Node struct {
 	metrics   etcdMetrics
 	estimates *estimateTurns
 	early     earlyCompactor
+	repacker  repacker
 
 	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm

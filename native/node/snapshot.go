@@ -121,6 +121,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 	}
 
 	m.store = loaded.store
+	m.storeGeneration.Add(1)
 	m.appliedSlot = slot
 	m.storeDropped = false
 	m.quotaAlarm.onSnapshot(m.cfg.Node, slot, m.store.Stats().Alarms)
@@ -133,6 +134,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 func (m *stateMachine) dropStore() {
 	m.mu.Lock()
 	m.store = kv.New(storeLimits)
+	m.storeGeneration.Add(1)
 	m.storeDropped = true
 	m.wakeWaiters()
 	m.mu.Unlock()

@@ -33,9 +33,10 @@ type stateMachine struct {
 	reloadMu            sync.Mutex // held while storeDropped is true
 	largeStoreThreshold int64
 
-	latestSummary  atomic.Pointer[storeSummary]
-	replyCacheSize atomic.Pointer[replyCacheSize]
-	leaseClock     leaseClock
+	storeGeneration atomic.Uint64 // counts the replacements of store
+	latestSummary   atomic.Pointer[storeSummary]
+	replyCacheSize  atomic.Pointer[replyCacheSize]
+	leaseClock      leaseClock
 
 	// The remaining fields belong to the goroutine that applies commands.
 	buf               []byte // reused for encoding responses

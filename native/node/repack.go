@@ -1,0 +1,130 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"runtime/metrics"
+	"sync"
+	"time"
+)
+
+const (
+	// The store is repacked only if that may free at least minRepackGainBytes, and at least
+	// 1/repackGainDivisor of the live heap.
+	minRepackGainBytes = 16 << 20
+	repackGainDivisor  = 8
+	// Garbage is collected after each batch, which is 1/repackBatches of the live heap.
+	repackBatches       = 64
+	minRepackBatchBytes = 2 << 20
+	// While a snapshot or a long read keeps the originals alive, the copies may take
+	// maxPinnedBatches. The repack then pauses, at most maxRepackPauses times in a row.
+	maxPinnedBatches = 4
+	repackPause      = time.Second
+	maxRepackPauses  = 30
+)
+
+var (
+	errStoreInUse    = errors.New("a snapshot, a backup or a long read keeps the old memory in use")
+	errStoreReplaced = errors.New("a snapshot has replaced the store")
+)
+
+// heapUsage is a measurement of the process's heap, in bytes.
+type heapUsage struct {
+	live int64
+	gaps int64 // unused memory among live objects, which only objects of the same size can use
+}
+
+// measureHeap collects garbage, and then measures the heap.
+func measureHeap() heapUsage {
+	runtime.GC()
+	s := [...]metrics.Sample{
+		{Name: "/gc/heap/live:bytes"},
+		{Name: "/memory/classes/heap/unused:bytes"},
+	}
+	metrics.Read(s[:])
+	return heapUsage{live: int64(s[0].Value.Uint64()), gaps: int64(s[1].Value.Uint64())}
+}
+
+// A repacker frees the memory that deleted values have left among the others.
+type repacker struct {
+	mu      sync.Mutex       // held throughout a repack
+	measure func() heapUsage // nil for measureHeap
+	// lastingGaps is the size of the gaps after the last repack. They are not the store's, so
+	// another repack would not close them either.
+	lastingGaps int64
+}
+
+func (r *repacker) measureHeap() heapUsage {
+	if r.measure != nil {
+		return r.measure()
+	}
+	return measureHeap()
+}
+
+// repackIfWorthwhile moves the store's values closer together, unless that would free little.
+func (n *Node) repackIfWorthwhile(ctx context.Context) {
+	r := &n.repacker
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	before := r.measureHeap()
+	r.lastingGaps = min(r.lastingGaps, before.gaps)
+	if before.gaps-r.lastingGaps < max(minRepackGainBytes, before.live/repackGainDivisor) {
+		return
+	}
+
+	began := time.Now()
+	switch err := n.repack(ctx, before.live); {
+	case err == nil:
+		r.lastingGaps = r.measureHeap().gaps
+		n.cfg.Logger.Info("the values were moved closer together",
+			"freed_mib", max(before.gaps-r.lastingGaps, 0)>>20, "took", time.Since(began))
+	case errors.Is(err, errStoreInUse):
+		n.cfg.Logger.Warn("defrag has not freed all memory of deleted values; run it again later",
+			"because", err)
+	}
+}
+
+// repack runs all steps of a repack. liveBytes is the size of the live heap.
+func (n *Node) repack(ctx context.Context, liveBytes int64) error {
+	m := n.machine
+	generation := m.storeGeneration.Load()
+	clone := m.cloneStore()
+	stats := clone.Stats()
+	batchBytes := max(liveBytes/repackBatches, minRepackBatchBytes)
+
+	// The list of the versions to move takes a pointer for each.
+	allowedBytes := liveBytes + 8*stats.Versions + maxPinnedBatches*batchBytes
+	originalsAreFreed := func() bool {
+		live := n.repacker.measureHeap().live
+		now := n.Stats()
+		added := max(quotaUsedBytes(&now)-quotaUsedBytes(&stats), 0)
+		return live <= allowedBytes+2*added // a new value is also among the recent commands
+	}
+	interruption := func() error {
+		// The remaining steps would keep the old store's values in memory beside the new ones.
+		if m.storeGeneration.Load() != generation {
+			return errStoreReplaced
+		}
+		return ctx.Err()
+	}
+
+	for step, endsBatch := range clone.RepackSteps(batchBytes) {
+		m.mu.Lock()
+		step(m.store)
+		m.mu.Unlock()
+		runtime.Gosched() // a waiting command goes before the next step
+
+		for pauses := 0; endsBatch && interruption() == nil && !originalsAreFreed(); pauses++ {
+			if pauses == maxRepackPauses {
+				return errStoreInUse
+			}
+			_ = n.engine.Wait(ctx, nil, repackPause) // interruption reports a stop
+		}
+		if err := interruption(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
