@@ -2,10 +2,13 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // A Filler is a Service whose clients can fill the disks, and empty them again.
@@ -22,6 +25,9 @@ const (
 	smallDiskBytes  = 384 << 10
 	burstValueBytes = 3000
 	burstClients    = 32 // at each node
+
+	nearlyFullDiskBytes = 104 << 10 // even an empty store needs more
+	doubtfulValueBytes  = 300
 )
 
 func burstRegressionScripts() []Regression {
@@ -50,6 +56,18 @@ func burstRegressionScripts() []Regression {
 			script:     burstAtSmallFollowers,
 			adjustPlan: wideWindow,
 		},
+		{
+			Name:       "write-in-doubt-at-full-disks",
+			nodeCount:  3,
+			script:     writeInDoubtAtFullDisks,
+			adjustPlan: wideWindow,
+		},
+		{
+			Name:       "burst-in-doubt-at-full-disks",
+			nodeCount:  3,
+			script:     burstInDoubtAtFullDisks,
+			adjustPlan: wideWindow,
+		},
 	}
 }
 
@@ -67,6 +85,68 @@ func burstAtSmallFollowers(s *scriptRunner) {
 		s.stallStateMachine(m.process, 400*time.Millisecond)
 	}
 	s.fillAndEmptyDisks()
+}
+
+// writeInDoubtAtFullDisks checks that a new leader finishes a write that it had sent to the old one,
+// although it refuses new writes.
+func writeInDoubtAtFullDisks(s *scriptRunner) {
+	stored := s.changeLeaderAsDisksFill(1)
+	s.require(stored == 1, "full disk", "the new leader did not finish its write")
+}
+
+// burstInDoubtAtFullDisks checks that many such writes cannot use up the space for deleting.
+func burstInDoubtAtFullDisks(s *scriptRunner) {
+	stored := s.changeLeaderAsDisksFill(burstClients)
+	s.require(stored > 0 && stored*doubtfulValueBytes <= 4*s.Plan.Limits.BatchBytes/16, "full disk",
+		fmt.Sprintf("the new leader stored %d of its %d writes", stored, burstClients))
+}
+
+// changeLeaderAsDisksFill loses some writes of each follower on their way to the leader. The disks
+// become nearly full before the next election. It returns how many writes the new leader stored.
+func (s *scriptRunner) changeLeaderAsDisksFill(writes int) int {
+	const electionDelay = 2500 * time.Millisecond // the nodes measure their disks meanwhile
+	filler := s.valueWriter.(Filler)
+	followers := s.machines[2:4]
+	s.writeValues(2, 1, doubtfulValueBytes)
+	s.writeValues(3, 1, doubtfulValueBytes)
+	cutBothWays := func(a, b paxos.NodeID, lasts time.Duration) {
+		s.cutLink(a, b, lasts)
+		s.cutLink(b, a, lasts)
+	}
+	cutBothWays(1, 2, scriptStepTimeout)
+	cutBothWays(1, 3, scriptStepTimeout)
+	cutBothWays(2, 3, electionDelay)
+
+	stored := map[paxos.NodeID]int{}
+	writing := 0
+	for _, m := range followers {
+		m.disk.Resize(nearlyFullDiskBytes)
+		for range writes {
+			var err error
+			writing++
+			m.process.Call(func() {
+				err = filler.AddKey(context.Background(), m.process, doubtfulValueBytes)
+			}, func() {
+				writing--
+				switch {
+				case err == nil:
+					stored[m.ID]++
+				case !errors.Is(err, base.ErrUnknownOutcome):
+					s.Fail("full disk", "a write that may take effect was refused: %v", err)
+				case strings.Contains(err.Error(), base.ErrDiskFull.Error()):
+					s.Fail("full disk", "a client is sent to nodes that refuse it too: %v", err)
+				}
+			})
+		}
+	}
+	s.require(s.runUntil(scriptStepTimeout, func() bool { return writing == 0 }), "full disk",
+		"writes wait after a change of leader")
+
+	for _, m := range followers {
+		s.require(m.process.Engine.Space().RefusesWrites(), "setup", "a node accepts writes")
+		m.disk.Resize(smallDiskBytes)
+	}
+	return stored[2] + stored[3]
 }
 
 func (s *scriptRunner) shrinkDisks(machines []*Machine) {

@@ -2,6 +2,7 @@ package request
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,6 +34,7 @@ var (
 		base.ErrBusy)
 	errQueueFull = fmt.Errorf("%w: they take too much memory, so this one was not executed",
 		base.ErrBusy)
+	errDisksNearlyFull = errors.New("too few voters have disk space")
 )
 
 // admissionState is the part of Proposals that this file maintains.
@@ -341,9 +343,8 @@ func (ps *Proposals) strandedByDisk() bool {
 // command that an earlier leader may have received can still take effect, so it gets no refusal.
 func (ps *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 	space := ps.storage.Space
-	leaderRefuses := space.RefusesWrites() && ps.replica.Role() == paxos.Leader
 	switch {
-	case p.inDoubt && !leaderRefuses:
+	case p.inDoubt && ps.hasDiskSpaceToRetry(p):
 		return false
 	case p.inDoubt: // proposing it again could use up the space for deletions
 	case ps.strandedByDisk():
@@ -367,7 +368,7 @@ func (ps *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 	case response == nil:
 		return false
 	case p.inDoubt:
-		ps.fail(p, base.ErrDiskFull) // its outcome is unknown
+		ps.fail(p, errDisksNearlyFull) // its outcome is unknown
 	default:
 		ps.finish(p, response, nil)
 	}

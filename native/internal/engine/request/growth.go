@@ -14,6 +14,9 @@ import (
 type pendingGrowth struct {
 	bytes    int64
 	lastSlot paxos.Slot // of the last command that was counted; 0 if there is none at this ballot
+	// retriedBytes is the growth of the commands in doubt that were proposed at this ballot although
+	// writes were refused. Executing them does not reset it.
+	retriedBytes int64
 }
 
 // allows reports whether a command with the given growth may be proposed. A single command always
@@ -54,11 +57,34 @@ func (ps *Proposals) hasDiskSpaceFor(p *Proposal) bool {
 	return ps.pendingGrowth.allows(ps.growthOf(p), limit, ps.applyQueue.Applied)
 }
 
+// hasDiskSpaceToRetry reports whether a command in doubt may be sent again, so that its client
+// learns the outcome.
+func (ps *Proposals) hasDiskSpaceToRetry(p *Proposal) bool {
+	space := ps.storage.Space
+	switch {
+	case !space.RefusesWrites():
+		return true
+	case ps.replica.Role() != paxos.Leader:
+		// The leader refuses every new copy, but an earlier one may still be executed.
+		return ps.loopTurn.Now < p.dueAt
+	}
+
+	// The disks reserve this much for the commands in flight.
+	limit, _ := space.GrowthLimit()
+	return ps.pendingGrowth.retriedBytes+ps.growthOf(p) <= limit
+}
+
 // noteGrowth counts a command that this node has just proposed.
 func (ps *Proposals) noteGrowth(p *Proposal) {
-	if growth := ps.growthOf(p); growth > 0 {
-		// One window may be undecided, and another may wait to be executed.
-		inherited := 2 * int64(ps.cfg.Limits.WindowBytes)
-		ps.pendingGrowth.add(growth, p.slot, ps.applyQueue.Applied, inherited)
+	growth := ps.growthOf(p)
+	if growth == 0 {
+		return
+	}
+
+	// One window may be undecided, and another may wait to be executed.
+	inherited := 2 * int64(ps.cfg.Limits.WindowBytes)
+	ps.pendingGrowth.add(growth, p.slot, ps.applyQueue.Applied, inherited)
+	if p.inDoubt && ps.storage.Space.RefusesWrites() {
+		ps.pendingGrowth.retriedBytes += growth
 	}
 }
