@@ -19,6 +19,9 @@ const (
 	// because finding it in the trees takes time too.
 	repackStepBytes    = 256 << 10
 	minRepackCostBytes = 1 << 10
+	// maxRepackedHistory is the most old versions that a key may have for them to be moved. Every step
+	// that moves one copies the whole list, which would take quadratic time and memory.
+	maxRepackedHistory = 8 << 10
 )
 
 // RepackSteps returns the steps that move a store's keys and values closer together. Go never moves
@@ -109,7 +112,7 @@ func (s *Store) moveVersions(versions []*keyVersion) {
 			continue
 		}
 		i := c.countUpToRevision(v.modRevision) - 1
-		if c.version(i) != v {
+		if c.version(i) != v || (v != c.head && len(c.older) > maxRepackedHistory) {
 			continue
 		}
 

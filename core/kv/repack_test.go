@@ -109,3 +109,24 @@ func TestRepackFreesTheMemoryAroundSurvivors(t *testing.T) {
 		runtime.KeepAlive(s)
 	}
 }
+
+func TestRepackOfAFrequentlyWrittenKeyMakesLittleGarbage(t *testing.T) {
+	const versions = 50_000
+	s := New(Limits{})
+	// Each version has a neighbor in memory that becomes garbage, so its block is sparsely used.
+	var neighbors []*keyVersion
+	for range versions {
+		do(t, s, put("counter", "1"))
+		neighbors = append(neighbors, newKeyVersion([]byte("counter"), []byte("1")))
+	}
+	runtime.KeepAlive(neighbors)
+	steps := s.Clone().RepackSteps(64 << 20)
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for step := range steps {
+		step(s)
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(200*versions))
+}
