@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 	"github.com/synodlab/synod/native/wire"
@@ -69,6 +70,34 @@ func (f *fixture) connect(id paxos.NodeID, disk paxos.DiskID, revision uint8) {
 	h := wire.Hello{Node: uint8(id), Disk: disk, Messages: revision, Level: 1}
 	f.network.peers[id] = wire.PeerStatus{Node: h.Node, Up: true, Hello: h}
 	f.peers.NoteHello(&h)
+}
+
+// becomeLeader holds an election between node 1 and a replica of node 2.
+func (f *fixture) becomeLeader(t *testing.T) {
+	cfg := *f.Config
+	cfg.Node = 2
+	cfg.Election *= 4 // so that node 1 stands first
+	voter := base.NewContext(&cfg).Replica
+	require.NoError(t, voter.Open(cfg.Core(*f.genesis(1, 2, 3), diskOf(2), 0)))
+	voter.Start(f.Turn.Now)
+
+	step := func(from, to *recording.Replica, receiver paxos.NodeID) {
+		from.Tick(f.Turn.Now)
+		out := from.Drain()
+		for _, m := range out.Send {
+			if m.To == receiver {
+				to.Receive(f.Turn.Now, &m)
+			}
+		}
+		if out.Sync {
+			from.Persisted(out.Write[len(out.Write)-1].LSN)
+		}
+	}
+	for ; f.Replica.Role() != paxos.Leader; f.Turn.Now += second / 100 {
+		require.Less(t, f.Turn.Now, 30*second, "node 1 is not elected")
+		step(f.Replica, voter, 2)
+		step(voter, f.Replica, 1)
+	}
 }
 
 func (f *fixture) drain() {

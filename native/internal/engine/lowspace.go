@@ -164,8 +164,7 @@ func (t *lowSpaceTracker) spareBytes(id paxos.NodeID) int64 {
 		return -1
 	case isLocal:
 		budget = t.localSpace.Budget()
-	// A follower may be far behind, so its state says nothing about the disks of its peers.
-	case t.limitedPeers.Has(id) && t.replica.Role() == paxos.Leader:
+	case t.limitedPeers.Has(id) && t.usesBudgetsOfPeers():
 		budget = t.budgets[id]
 	}
 
@@ -173,4 +172,12 @@ func (t *lowSpaceTracker) spareBytes(id paxos.NodeID) int64 {
 		return budget
 	}
 	return budget - t.localSpace.BudgetUsed()
+}
+
+// usesBudgetsOfPeers reports whether this node compares the budgets of its peers with its own state.
+// A follower does not, because it may be far behind. A leader with an older voter does not either,
+// because that voter would not learn of the refusal, and its clients would wait in vain.
+func (t *lowSpaceTracker) usesBudgetsOfPeers() bool {
+	olderVoters := t.liveVoters.Without(t.cfg.Node) &^ t.peers.SharingBudgets()
+	return t.replica.Role() == paxos.Leader && olderVoters == 0
 }

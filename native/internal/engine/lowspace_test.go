@@ -105,6 +105,23 @@ func TestFollowerWithAnOldLargeStateRefusesNothingForItsPeers(t *testing.T) {
 	require.False(t, space.refusing)
 }
 
+func TestLeaderRefusesNoWriteThatAnOlderVoterWouldKeepForwarding(t *testing.T) {
+	f, space := newFixture(t), &fakeSpace{low: true, used: 2000}
+	f.becomeLeader(t)
+	d := newLowSpaceTracker(f.Context, f.peers, space)
+	d.onPeerReport(2, &frame.Frame{Kind: frame.HealthAndBudget, Budget: 1000})
+	d.broadcastSpaceStatus(f.network.Status(), 0)
+	require.True(t, space.refusing)
+
+	f.connect(3, diskOf(3), 3)
+	d.broadcastSpaceStatus(f.network.Status(), 0)
+	require.False(t, space.refusing, "node 3 knows of only one voter without space")
+
+	d.onPeerReport(2, &frame.Frame{Kind: frame.HealthAndBudget, Flags: frame.LacksSpace})
+	d.updateWriteRefusal()
+	require.True(t, space.refusing)
+}
+
 func TestFollowerRefusesWritesOnlyWithItsOwnLeader(t *testing.T) {
 	f, space := newFixture(t), new(fakeSpace)
 	d := newLowSpaceTracker(f.Context, f.peers, space)
