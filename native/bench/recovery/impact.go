@@ -72,6 +72,15 @@ var (
 			return ours.failed.Load() <= theirs.failed.Load()+ours.requests.Load()/100
 		},
 	}
+	// Calls wait at a node that is starting, so those of a plain client may time out there.
+	slowStartImpact = impact{
+		rounds:   1,
+		interval: modestInterval,
+		goal:     `no failed request at another node, and no plain watch ended by "no leader"`,
+		goalMet: func(synod, _ *tally) bool {
+			return synod.failedElsewhere == 0 && synod.allEndpoints.endedWatches.Load() == 0
+		},
+	}
 	hiddenSlownessImpact = impact{
 		rounds:   1,
 		interval: modestInterval,

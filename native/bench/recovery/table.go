@@ -116,7 +116,7 @@ var faults = []fault{
 		hits:   oneFollower,
 		length: 20 * sec,
 		limit:  slowLimit,
-		impact: &restartImpact,
+		impact: &slowStartImpact,
 	},
 	{
 		name:   "restart-cut-off",
