@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 	"unsafe"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/kv"
@@ -80,6 +82,30 @@ func TestDefragmentMovesValuesOnlyIfThatFreesMuch(t *testing.T) {
 			moved := countMovedValues(n.Node)
 			require.NoError(t, n.Defragment(t.Context()))
 			require.Equal(t, c.moves, moved() > 0, c.why)
+		}
+	})
+}
+
+func TestConcurrentDefragsLoseNoWrite(t *testing.T) {
+	withRepackableNode(t, func(t *testing.T, n *quietNode, _ *fakeHeap) {
+		moved := countMovedValues(n.Node)
+		var defrags sync.WaitGroup
+		for range 3 {
+			defrags.Go(func() { assert.NoError(t, n.Defragment(t.Context())) })
+		}
+		const overwritten = 100
+		for i := range overwritten {
+			do(t, n.Node, put(fmt.Sprint("keep", 2*i), "new"))
+		}
+		defrags.Wait()
+
+		require.Greater(t, moved(), overwritten)
+		for i := range 300 {
+			want := strings.Repeat("v", 20<<10)
+			if i < overwritten {
+				want = "new"
+			}
+			require.Equal(t, want, string(do(t, n.Node, get(fmt.Sprint("keep", 2*i))).KVs[0].Value))
 		}
 	})
 }
