@@ -164,6 +164,10 @@ func (d *Diagram) appendMarkLabel(t []byte, log *trace.Log, r *trace.Record, kin
 		if accountMarkOf(log, r) != "" {
 			return appendClockOfLine(t, log, r)
 		}
+		// The label is far from its lifeline, and a real node's notes do not name the node.
+		if d.hasLifeline(r.Node) && accountMarkOf(log, &log.Records[0]) != "" {
+			t = append(append(append(t, "node "...), log.Nodes[r.Node]...), ' ')
+		}
 		t = append(t, log.Names.Bytes(r.Note)...)
 		if r.Value != 0 {
 			t = append(append(t, ' '), log.Names.Bytes(r.Value)...)

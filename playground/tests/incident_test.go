@@ -70,7 +70,7 @@ func TestTraceOpensWithItsAccountAtTheLastIncident(t *testing.T) {
 	for _, v := range []viewport{desktop, phone} {
 		p := open(t, v, link)
 		p.awaitLine(lastIncident)
-		require.Contains(t, p.text(".afterword"), "120 events from 3 nodes")
+		require.Contains(t, p.text(".afterword"), "120 events from 2 nodes")
 		require.True(t, eval[bool](p,
 			element(".key-moments")+".getBoundingClientRect().bottom < innerHeight / 2"))
 		require.Empty(t, p.accessibilityViolations())
@@ -116,7 +116,6 @@ func TestTraceWithOnlyAnAccountOpens(t *testing.T) {
 	t.Parallel()
 	p := open(t, desktop, linkCommand(t, incidentTrace(0)))
 	p.awaitLine(lastIncident)
-	p.press("#detail", "Cluster")
 	p.press("#story", "Open in the workbench")
 	p.awaitText("#story", "no events")
 }
@@ -159,4 +158,85 @@ func TestLastMinuteOfALocalClusterSaysWhatHappened(t *testing.T) {
 	p.clickOn(toastButton("Show what happened"))
 	p.awaitText(".key-moments", "ode "+old+", the leader,")
 	p.wait(currentLineJS)
+}
+
+// powerCutTrace has two nodes that end together, one of which returns on a new disk. Node 3 has no
+// recording.
+const powerCutTrace = `{"event":0,"at":0,"kind":"note","value":"account-remark","note":"In UTC."}
+{"event":1,"at":0,"node":"1","kind":"lead","ballot":"1.1.1"}
+{"event":2,"at":1,"node":"1","kind":"send","id":1,"from":"1","to":"3","message":"accept"}
+{"event":3,"at":5000,"kind":"note","value":"account-incident","note":"10:09:24.0  Both end."}
+{"event":4,"at":5000,"node":"1","kind":"crash"}
+{"event":5,"at":5250,"node":"2","kind":"crash"}
+{"event":6,"at":9000,"kind":"note","value":"account-line","note":"10:09:28.0  Node 2 is back."}
+{"event":7,"at":9000,"node":"2","kind":"restart"}
+{"event":8,"at":9000,"node":"2","kind":"note","note":"starts"}
+{"event":9,"at":9500,"node":"2","kind":"configure","ballot":2,"slot":9,"value":"1 2.2 3"}
+{"event":10,"at":9500,"kind":"note","value":"account-remark","note":"Run ` + "`synod trace`" + `."}
+`
+
+func TestCaptionOfAClickedLineIsThatLine(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	// A long account pushes the picture off a phone's first screen.
+	remark := `"note":"In UTC.` + strings.Repeat(" The clocks agree.", 50)
+	link := linkCommand(t, strings.Replace(powerCutTrace, `"note":"In UTC.`, remark, 1))
+	for _, v := range []viewport{desktop, shortPhone} {
+		p := open(t, v, link)
+		p.awaitText("#narration", "Both end.")
+		require.Equal(t, 6, p.position(), "both nodes have ended")
+
+		p.clickOn(element(".key-moments .incident + li button"))
+		p.awaitText("#narration", "Node 2 is back.")
+		p.wait(element("#narration") + ".getBoundingClientRect().bottom <= " +
+			element("#transport") + ".getBoundingClientRect().top + 1")
+	}
+}
+
+func TestPageAroundAnAccountClaimsNoMoreThanTheAccount(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	p := open(t, desktop, linkCommand(t, powerCutTrace))
+	p.awaitText("#story h1", "What happened in the cluster")
+	p.awaitText(".afterword", "7 events from 2 nodes")
+	p.awaitText("#legend", "recording ends")
+	require.NotContains(t, p.text("#detail"), "Cluster")
+	require.NotContains(t, p.visibleText(), "/ 11")
+
+	p.goTo(5)
+	p.awaitText("#narration", "The recording of node 1 ends.")
+	require.NotContains(t, p.visibleText(), "crash")
+	p.goTo(10)
+	p.awaitText("#narration", "2 (on its disk number 2)")
+	p.goTo(11)
+	p.awaitText("#narration", "Run “synod trace”.")
+
+	p.press("#story", "Open in the workbench")
+	p.awaitText("#story", "also counts 4 notes")
+	require.NotContains(t, p.text("#detail"), "Cluster")
+	p.clickOn(element(".share"))
+	p.wait(menuEntry(savePageEntry))
+	require.NotContains(t, p.visibleText(), "GIF")
+}
+
+func TestPreviewOfATraceHasNoMarkupAndSaysHowToScroll(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	sender := open(t, desktop, linkCommand(t, powerCutTrace))
+	sender.awaitLine("Both end.")
+	for _, text := range []string{sender.savePage(), linkCommand(t, powerCutTrace, "--html")} {
+		preview := openFile(t, desktop, text, false)
+		require.Contains(t, preview.visibleText(), "Run “synod trace”.")
+		require.Contains(t, eval[string](preview,
+			`getComputedStyle(`+element("figure")+`, "::before").content`), "scroll sideways")
+	}
+}
+
+func TestDiagramOfATraceNamesTheNodeOfANote(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "incident.jsonl")
+	require.NoError(t, os.WriteFile(file, []byte(powerCutTrace), 0o600))
+	svg, err := exec.Command(synodCommand(t), "run", "--svg", file).Output()
+	require.NoError(t, err)
+	require.Contains(t, string(svg), ">node 2 starts<")
 }

@@ -26,7 +26,7 @@ const MAX_EDGE_URL_LENGTH = 16_000;
 interface Shown {
   sentence(): string;
   diagrams(): Painting[];
-  footage(): Footage;
+  footage: (() => Footage) | undefined;
 }
 
 /** Opens the menu of exports for the displayed run, below a button. */
@@ -43,8 +43,9 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
       ["Copy embed code", () => attempt(app, copyFrame)],
       ["Show a QR code", () => void showQR(app)],
     );
-  if (hasLink)
-    items.push(["Save a clip (GIF)", () => attempt(app, async () => saveClip(shown.footage()))]);
+  const { footage } = shown;
+  if (hasLink && footage)
+    items.push(["Save a clip (GIF)", () => attempt(app, async () => saveClip(footage()))]);
   if (hasLink && edgeBase())
     items.push(
       ["Copy link with a preview", () => attempt(app, copyPreview)],

@@ -1,16 +1,15 @@
 // The heading above a run that does not come from a scenario: the live cluster, or a file.
 
 import { html, nothing, type TemplateResult } from "lit-html";
-import type { App } from "../app";
-import { time } from "../model/narration";
-import { countEvents, isAbridged } from "../model/trace-account";
+import { countEvents } from "../model/trace-account";
 import { icon } from "../ui/icons";
 import type { ClusterApp } from "./cluster";
+import { extentOf, several } from "./extent";
 import { summary } from "./sentence";
 
 export function traceHeader(app: ClusterApp): TemplateResult {
-  const { source, describe, broken } = app.run.state;
-  return html`${source === "cluster" ? cluster(app) : html`<h1>${describe?.title}</h1>${file(app)}`}
+  const { source, broken } = app.run.state;
+  return html`${source === "cluster" ? cluster(app) : html`<h1>${app.heading.title}</h1>${file(app)}`}
     ${
       broken
         ? html`<p class="alarm" role="alert">
@@ -42,25 +41,13 @@ function cluster(app: ClusterApp): TemplateResult {
 }
 
 function file(app: ClusterApp): TemplateResult {
-  return html`<p class="about">${extentOf(app)}</p>
+  const { trace } = app.run.state;
+  const notes = trace.count - countEvents(trace);
+  const counted = notes
+    ? `The player also counts ${several(notes, "note")} about the trace.`
+    : "";
+  return html`<p class="about">${extentOf(app)} ${counted}</p>
   ${otherVersion(app)} ${comparison(app)}`;
-}
-
-/** Says how much a trace from a file or a link holds. */
-export function extentOf(app: App): string {
-  const { trace, describe } = app.run.state;
-  const { skipped = 0, nodes = [] } = describe ?? {};
-  const events = countEvents(trace);
-  const span = events ? time(trace.at(trace.count - 1) - trace.at(0)) : "";
-  return [
-    events
-      ? `${several(events, "event")} from ${several(nodes.length, "node")} over ${span}.`
-      : "There are no events to draw.",
-    isAbridged(trace) ? "The sender's file has more." : "",
-    skipped ? `${several(skipped, "line")} could not be read.` : "",
-  ]
-    .filter(Boolean)
-    .join(" ");
 }
 
 function otherVersion(app: ClusterApp): TemplateResult | typeof nothing {
@@ -94,8 +81,4 @@ function comparison(app: ClusterApp): TemplateResult | typeof nothing {
     ${summary}
     ${thinned ? "Only the first commands of each batch and each busy second are drawn." : nothing}
   </p>`;
-}
-
-function several(n: number, noun: string): string {
-  return `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 }

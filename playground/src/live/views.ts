@@ -1,5 +1,7 @@
-// The views of a real cluster. They form a chunk that only a node's own page fetches.
+// The views of a real cluster, and the heading of a trace in the Workbench. They form a chunk that
+// no other page fetches.
 
 export { drawOverview } from "./overview";
 export { clusterPanel } from "./panel";
 export { livePicture } from "./picture";
+export { traceHeader } from "./trace-header";

@@ -175,6 +175,9 @@ function template(trace: Trace, i: number): string {
   const kind = trace.kind(i);
   const note = trace.note(i);
   const seen = (kind === Kind.Crash || kind === Kind.Restart) && NOTE_SENTENCES[note];
+  // A recording does not show why it ends, so the account with which it begins claims no crash.
+  if (kind === Kind.Crash && !seen && trace.value(0) === "account-remark")
+    return "The recording of {node} ends";
   if (kind !== Kind.Note) return seen || (SENTENCES[kind] ?? "");
   if (trace.node(i) === NO_NODE) return "{note}";
   const [first] = note.split(" ");

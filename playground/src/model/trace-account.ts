@@ -15,6 +15,8 @@ export interface AccountLine {
 const MARKS = ["account-remark", "account-line", "account-incident"];
 const TIMED = /^(\S+) {2}(.*)/s;
 const ABRIDGED = "abridged: the file has more";
+/** The account gives its times in tenths of a second. */
+const CLOCK_STEP_US = 100_000;
 
 const accounts = new WeakMap<Trace, { count: number; lines: AccountLine[] }>();
 
@@ -39,12 +41,29 @@ export function accountOf(trace: Trace): AccountLine[] {
   return lines;
 }
 
+export function hasAccount(trace: Trace): boolean {
+  return accountOf(trace).length > 0;
+}
+
 /** Returns the position at which a line has come true. Its note precedes the events of its moment. */
 export function positionOf(trace: Trace, { event }: AccountLine): number {
+  const isOfThisMoment = (i: number): boolean => {
+    const delay = trace.at(i) - trace.at(event);
+    // One line covers several nodes that end or start together, though never in one microsecond.
+    const isOutage = trace.kind(i) === Kind.Crash || trace.kind(i) === Kind.Restart;
+    if (isOutage && trace.kind(i) === trace.kind(i - 1)) return delay < CLOCK_STEP_US;
+    return delay === 0 && !isRemark(trace, i);
+  };
   let position = event + 1;
-  const isOfThisMoment = (i: number) => trace.at(i) === trace.at(event) && !isRemark(trace, i);
   while (position < trace.count && isOfThisMoment(position)) position++;
   return position;
+}
+
+/** Returns the line that has come true at exactly this position, if there is one. */
+export function lineAt(trace: Trace, position: number): AccountLine | undefined {
+  return accountOf(trace).find((line) =>
+    line.clock ? positionOf(trace, line) === position : line.event === position - 1,
+  );
 }
 
 /** A trace opens at its last incident, or else at its end. */
@@ -53,9 +72,21 @@ export function openingOf(trace: Trace): number {
   return incidents.length ? positionOf(trace, incidents.at(-1)!) : trace.count;
 }
 
+/** Replaces the backticks around a command with quotation marks, for use in plain text. */
+export function withQuotes(text: string): string {
+  return text.replace(/`([^`]+)`/g, "“$1”");
+}
+
 export function isAbridged(trace: Trace): boolean {
   const last = trace.count - 1;
   return last >= 0 && isRemark(trace, last) && trace.note(last) === ABRIDGED;
+}
+
+/** Counts the nodes that have events. Others may only be the receivers of messages. */
+export function countNodes(trace: Trace, all: number): number {
+  const nodes = new Set([NO_NODE]);
+  for (let i = 0; i < trace.count && nodes.size <= all; i++) nodes.add(trace.node(i));
+  return nodes.size - 1;
 }
 
 /** Counts the events of a trace as the commands do, without the notes about the trace itself. */

@@ -14,6 +14,7 @@ import { DASHES, DENSE } from "../diagram/paint";
 import { arrowEnd, extent, type Scene, timeAt } from "../diagram/scene";
 import { type Dash, Flag, type Head, Mark } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
+import { hasAccount } from "../model/trace-account";
 
 const DELIVERY_NAMES: Record<Delivery, string> = {
   flying: "in flight",
@@ -70,12 +71,14 @@ export function legend(app: App, scene: Scene): TemplateResult {
   const skips = layout.folds.some((fold) => inSight(fold.x));
   const names = { ...DELIVERY_NAMES };
   if (arrows.some((a) => a.isStub)) names.flying = "in flight, or arrival not recorded";
+  const markNames = { ...MARK_NAMES };
+  if (hasAccount(app.run.state.trace)) markNames[Mark.Crash] = "recording ends";
   return html`<ul class="key" aria-label="Legend">
     ${owners(app, arrows)} ${styles(arrows)}
     ${(Object.keys(DELIVERY_NAMES) as Delivery[])
       .filter((delivery) => deliveries.has(delivery))
       .map((delivery) => html`<li>${onArrow(deliveryParts(delivery))}${names[delivery]}</li>`)}
-    ${kinds.sort((a, b) => a - b).map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
+    ${kinds.sort((a, b) => a - b).map((m) => html`<li>${glyph(markParts(m))}${markNames[m]}</li>`)}
     ${skips ? html`<li>${glyph(SKIPPED_TIME)}time skipped</li>` : nothing}
   </ul>`;
 }

@@ -13,6 +13,7 @@ import { type DiagramsApp, twoDiagrams } from "../learn/two-diagrams";
 import { clusterAt } from "../model/run-cluster";
 import { hasSlowDisks } from "../model/slow-disks";
 import type { Trace } from "../model/trace";
+import { hasAccount } from "../model/trace-account";
 import type { Picture } from "../state/store";
 import { hidesDisks, wordedRows } from "./lesson-look";
 import { isOpenEnded } from "./moves";
@@ -134,7 +135,8 @@ export function scaled(cluster: Cluster, { width, height }: Size): Size {
 
 /** The buttons that switch between the cluster view and the diagram. */
 export function pictureChoice(app: App): TemplateResult {
-  if (app.lessons.runBeside) return html``;
+  // The cluster view would have to guess the state of a silent node, and contradict the account.
+  if (app.lessons.runBeside || hasAccount(app.run.state.trace)) return html``;
   const choose = (picture: Picture): void => {
     // Only the diagram can show the "Why?" highlight or a partition being drawn, so end both.
     if (picture === "cluster") app.run.set({ focus: undefined });

@@ -47,7 +47,7 @@ import { deliver, isBuilding, isNewRun } from "./moves";
 import type { MyRunsApp } from "./my-runs";
 import { fading, leaveButton, readingPage, statesOutcome } from "./reading";
 import { share } from "./share";
-import { tracePage } from "./trace-page";
+import { traceCaption, traceHeading, tracePage } from "./trace-page";
 
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
@@ -164,7 +164,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     savePage: () => saveRunPage(app),
     copySearchLink: (scenario) => copySearchLink(app, scenario),
     copyGameLink: (caption, link) => copyGameLink(app, caption, link),
-    traceHeader: () => tracePage(app),
+    traceHeader: () => tracePage(app, () => live(app)?.traceHeader(app)),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),
     lessonSlide: (here) => lessonSlide(app, here),
@@ -183,8 +183,9 @@ export function load(base: App, cores: Cores): LoadedApp {
     stageAccount: () =>
       html`<small class="account">${codeLabel(app)} ${oncePerRun(app, briefAccount)}</small>`,
     codeLabel: () => codeLabel(app),
-    correctHeading: (written) => correctHeading(app, written),
-    withReason: (sentence, event) => withReason(app, sentence, event),
+    correctHeading: (written) => traceHeading(app, written) ?? correctHeading(app, written),
+    withReason: (sentence, event) =>
+      traceCaption(app, sentence, event) ?? withReason(app, sentence, event),
     isNewRun: () => isNewRun(app),
     isChangingSettings: () => experiment.waiting > 0,
     leaveButton: () => leaveButton(app),

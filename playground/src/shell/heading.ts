@@ -10,6 +10,7 @@ export function headingOf(app: App): Heading {
   const title = (describe ?? parsed)?.title ?? proseOf(text, "title");
   const about = (describe ?? parsed)?.about?.join(" ") ?? proseOf(text, "about");
   const written = { title, about };
+  if (source === "file") return app.deferred!.correctHeading(written);
   if (source !== "text" || (open && control < 0) || app.lessons.here) return written;
   if (app.deferred) return app.deferred.correctHeading(written);
   // Every library scenario cites itself, so such a heading waits until it can be checked.

@@ -5,6 +5,7 @@ import { paint } from "../diagram/paint";
 import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
 import type { ClusterApp } from "../live/cluster";
+import { hasAccount } from "../model/trace-account";
 import { ROUTINE } from "../panels/causes";
 import { missingFrom } from "../play/safeguards";
 import type { Offer } from "../state/store";
@@ -25,7 +26,8 @@ export function share(app: App, button: HTMLElement): void {
   const shown = {
     sentence: () => sentenceOnScreen(app),
     diagrams: () => diagrams(app),
-    footage: () => footage(app),
+    // A clip shows the cluster view, which a trace with an account does not have.
+    footage: hasAccount(app.run.state.trace) ? undefined : () => footage(app),
   };
   import("../export/exports").then(
     ({ openShare }) => openShare(app, button, shown),

@@ -4,28 +4,49 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import type { ClusterApp } from "../live/cluster";
-import { extentOf, traceHeader } from "../live/trace-header";
+import { Kind } from "../engine/core.gen";
+import { extentOf } from "../live/extent";
 import { sensitiveNotice } from "../model/sensitive";
-import { type AccountLine, accountOf, openingOf, positionOf } from "../model/trace-account";
+import {
+  type AccountLine,
+  accountOf,
+  hasAccount,
+  lineAt,
+  openingOf,
+  positionOf,
+  withQuotes,
+} from "../model/trace-account";
 import { withCodeSpans } from "../panels/placeholder";
+import type { Heading } from "../state/origin";
 import { oncePerRun, revealPicture } from "./account";
 import { openWorkbench, scrollToTop } from "./reading";
 
 /** Shows the account of a trace that has just been opened, if it has one. */
 export function showAccount(app: App): void {
   const { trace } = app.run.state;
-  if (!accountOf(trace).length) return;
+  if (!hasAccount(trace)) return;
   app.store.set({ reading: true, picture: undefined });
   app.go(openingOf(trace));
 }
 
+/** The title of a trace with an account. `synod link --html` uses the same one. */
+export const ACCOUNT_TITLE = "What happened in the cluster";
+
+/** Returns the heading of a trace from a file or a link. */
+export function traceHeading(app: App, written: Heading): Heading | undefined {
+  const { source, trace } = app.run.state;
+  if (source !== "file") return undefined;
+  // A dropped file keeps its name, whereas a link has none of its own.
+  const isUnnamed = written.title === "Shared trace";
+  return isUnnamed && hasAccount(trace) ? { title: ACCOUNT_TITLE, about: "" } : written;
+}
+
 /** Renders the text that goes with a trace or the live cluster, in or outside the Workbench. */
-export function tracePage(app: ClusterApp): TemplateResult {
+export function tracePage(app: App, header: () => unknown): TemplateResult {
   const { trace, source } = app.run.state;
   const account = source === "file" ? accountOf(trace) : [];
-  if (!account.length) return traceHeader(app);
-  if (!app.store.state.reading) return html`${app.deferred!.leaveButton()}${traceHeader(app)}`;
+  if (!account.length) return html`${header()}`;
+  if (!app.store.state.reading) return html`${app.deferred!.leaveButton()}${header()}`;
 
   return html`<div class="introduction">
       <p class="trail">A trace of a cluster</p>
@@ -33,9 +54,22 @@ export function tracePage(app: ClusterApp): TemplateResult {
       ${accountList(app, account)}
     </div>
     <div class="afterword">
-      <p class="quiet">${extentOf(app)} ${oncePerRun(app, () => sensitiveNotice(trace))}</p>
+      <p class="quiet">${oncePerRun(app, () => `${extentOf(app)} ${sensitiveNotice(trace)}`)}</p>
       <button class="act" @click=${() => openWorkbench(app)}>Open in the workbench</button>
     </div>`;
+}
+
+/** Returns the caption of event i, if a trace with an account needs another than the usual one. */
+export function traceCaption(app: App, sentence: string, i: number): string | undefined {
+  const { trace } = app.run.state;
+  const { reading, staged } = app.store.state;
+  // The users of the Workbench examine single events.
+  const line = (reading || staged) && lineAt(trace, i + 1);
+  if (line) return withQuotes(line.text);
+  // A member's name, such as 3.2, includes the incarnation of any disk after its first.
+  if (trace.kind(i) === Kind.Configure && hasAccount(trace))
+    return sentence.replace(/\.(\d+)/g, " (on its disk number $1)");
+  return undefined;
 }
 
 function accountList(app: App, account: AccountLine[]): TemplateResult {
@@ -43,7 +77,11 @@ function accountList(app: App, account: AccountLine[]): TemplateResult {
   const current = account.filter(({ event, clock }) => clock && event < position).at(-1);
   const show = (line: AccountLine): void => {
     app.go(positionOf(trace, line));
-    revealPicture();
+    // The caption is below the picture, and has its new height only after the next frame.
+    requestAnimationFrame(() => {
+      document.querySelector("#narration")!.scrollIntoView({ block: "nearest" });
+      revealPicture();
+    });
   };
   const item = (line: AccountLine): TemplateResult => {
     const text = withCodeSpans(line.text);

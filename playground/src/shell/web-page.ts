@@ -5,9 +5,9 @@ import { pageCores } from "../engine/cores";
 import { encode, encodeTrace, withChecksum } from "../engine/link";
 import type { WebPage } from "../export/web-page";
 import { unmarked } from "../learn/markup";
-import { extentOf } from "../live/trace-header";
+import { extentOf } from "../live/extent";
 import { sensitiveNotice } from "../model/sensitive";
-import { accountOf } from "../model/trace-account";
+import { accountOf, withQuotes } from "../model/trace-account";
 import { hasSearch } from "../panels/search-results";
 import { describeSettings } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
@@ -15,6 +15,7 @@ import { inCourse, type Place, place } from "../state/course";
 import { ANY_LAYOUT } from "../state/question";
 import { plainAccount } from "./account";
 import { defaultHeading } from "./reading";
+import { ACCOUNT_TITLE } from "./trace-page";
 
 const REPEATS_SEARCH =
   "In a browser, this page searches for a run that fails, and shows the answer.";
@@ -83,11 +84,11 @@ async function traceWebPage(app: SettingsApp): Promise<WebPage> {
   if (!fragment)
     throw new Error("the trace is too large. To abridge it, run synod link --html on its file");
 
-  const account = accountOf(trace).map(({ event }) => trace.note(event));
+  const account = accountOf(trace).map(({ event }) => withQuotes(trace.note(event)));
   const drawn = account.length ? INCIDENT_EVENTS : 0;
   return {
     fragment,
-    title: account.length ? "What happened in the cluster" : app.heading.title,
+    title: account.length ? ACCOUNT_TITLE : app.heading.title,
     explanation: [...account, extentOf(app)],
     picture: svgFile(await app.core.svg("", "", "", drawn)),
     remark: sensitiveNotice(trace),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"unicode/utf16"
 
 	"github.com/synodlab/synod/core/diagram"
@@ -101,6 +102,9 @@ func (s *scenarioInput) traceToShare(
 // incidentDiagramEvents is about as many events as a failover takes. The page uses the same number.
 const incidentDiagramEvents = 150
 
+// codeSpan matches a command in backticks, which a page's plain text puts in quotation marks.
+var codeSpan = regexp.MustCompile("`([^`]+)`")
+
 func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
 	target, r, err := s.traceToShare(func(log *trace.Log) flight.Excerpt {
 		return flight.Abridge(log, fitsInLink)
@@ -114,7 +118,7 @@ func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
 	picture := &diagram.SVG{Title: "The run over time"}
 	// The lines are paragraphs, because a page's list of steps comes only after its diagram.
 	for _, line := range flight.AccountOf(r.Log) {
-		page.Explanation = append(page.Explanation, line.String())
+		page.Explanation = append(page.Explanation, codeSpan.ReplaceAllString(line.String(), "“$1”"))
 	}
 	if len(page.Explanation) > 0 {
 		page.Title = "What happened in the cluster"
@@ -122,7 +126,7 @@ func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
 	}
 	if events := flight.CountEvents(r.Log); events > 0 {
 		page.Explanation = append(page.Explanation,
-			fmt.Sprintf("This page holds %d events at %d nodes.", events, len(r.Log.Nodes)))
+			fmt.Sprintf("This page holds %d events.", events))
 		page.Diagram = drawTrace(r, picture)
 	}
 	return page, nil
