@@ -38,7 +38,7 @@ func (v *accountView) heard(receiver, sender paxos.NodeID, during interval) bool
 		written.from = max(during.from, l.recordedFrom)
 		written.to = min(during.to, min(l.to, v.world.now)-time.Second)
 		isReceiver := receiver == 0 || l.id == receiver
-		return isReceiver && v.isRecorded(l) && !l.lostEvents && l.heardDuring(sender, written)
+		return isReceiver && v.isRecorded(l) && !l.lostEvents && written.containsAny(l.activeAt[sender])
 	})
 }
 

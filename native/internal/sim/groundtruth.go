@@ -40,9 +40,12 @@ type processLife struct {
 	stalledUntil time.Duration // the end of the last disk job that waited for a stall
 	pauses       []interval
 	heardAt      [paxos.MaxNodes][]time.Duration
-	configs      []learnedConfig
-	leaders      []followedLeader
-	reign        *reign // nil unless it leads
+	// activeAt omits requests for entries, which are all that a node sends while it repairs its
+	// log. A sample can miss every one of them, and such a node may well be called silent.
+	activeAt [paxos.MaxNodes][]time.Duration
+	configs  []learnedConfig
+	leaders  []followedLeader
+	reign    *reign // nil unless it leads
 
 	flightEvents []byte        // as written by its end
 	flightInputs []byte        // only in an idle run
@@ -156,6 +159,9 @@ func (g *groundTruth) noteMessage(p *Process, m *paxos.Message) {
 		return
 	}
 	p.life.heardAt[m.From] = append(p.life.heardAt[m.From], p.world.now)
+	if m.Kind != paxos.Fetch {
+		p.life.activeAt[m.From] = append(p.life.activeAt[m.From], p.world.now)
+	}
 	g.longestDelay = max(g.longestDelay, p.world.addedDelay(m.From, p.ID()))
 }
 
@@ -221,8 +227,13 @@ func (l *processLife) isPausedDuring(i interval) bool {
 
 // heardDuring reports whether the process received a message from a peer in an interval.
 func (l *processLife) heardDuring(peer paxos.NodeID, i interval) bool {
-	next, _ := slices.BinarySearch(l.heardAt[peer], i.from)
-	return next < len(l.heardAt[peer]) && l.heardAt[peer][next] <= i.to
+	return i.containsAny(l.heardAt[peer])
+}
+
+// containsAny reports whether an interval contains one of the given times, which are in order.
+func (i interval) containsAny(times []time.Duration) bool {
+	next, _ := slices.BinarySearch(times, i.from)
+	return next < len(times) && times[next] <= i.to
 }
 
 // followsDuring reports whether the process took a node for its leader at any time in an interval.
