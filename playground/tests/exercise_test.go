@@ -223,3 +223,14 @@ func TestSharedRunNamesEveryExpectationThatItFails(t *testing.T) {
 	p.awaitText(".ending", "No safety check fails")
 	require.Empty(t, p.text(".unmet"))
 }
+
+func TestNodeMenuDoesNotScrollAnExercise(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, phone, linkOf(t, []byte(homework)))
+	p.change(phone, discJS("A2"), menuEntry("Crash"))
+	p.do(namedButton("Delay or drop a message") + ".focus({preventScroll: true})")
+	place := discJS("A2") + ".getBoundingClientRect().top"
+	before := eval[float64](p, place)
+	p.change(phone, discJS("A2"), menuEntry("Restart"))
+	require.InDelta(t, before, eval[float64](p, place), 1)
+}

@@ -61,7 +61,9 @@ export function closeMenu(app: App): boolean {
   const { menu } = app.store.state;
   if (!menu) return false;
   app.store.set({ menu: undefined });
-  if (menu.from !== document.body && menu.from?.isConnected) (menu.from as HTMLElement).focus();
+  // A tap in the picture leaves the focus on an earlier button, which may be far away.
+  if (menu.from !== document.body && menu.from?.isConnected)
+    (menu.from as HTMLElement).focus({ preventScroll: true });
   else (document.activeElement as HTMLElement | null)?.blur();
   return true;
 }
