@@ -80,7 +80,10 @@ func TestExerciseIsSolvedFromAFileAndTheCommandAcceptsTheSavedAnswer(t *testing.
 	p.change(phone, namedButton("Undo"), namedButton("Only to A2: accept(2, milk)"),
 		namedButton("Only to A3: accept(2, milk)"))
 	require.Equal(t, []bool{true, true}, p.goals())
-	p.wait(fullyVisible(".save"))
+	p.wait(fullyVisible(".save") + " && " + fullyVisible(".tally"))
+	require.Contains(t, p.text(".tally"), "Solved")
+	require.NotContains(t, p.text(".ending"), "So far")
+	require.Empty(t, p.text(".next-moves .next"))
 	require.Empty(t, p.accessibilityViolations())
 
 	saved := p.savePageWith(namedButton("Save your answer"))
@@ -233,4 +236,21 @@ func TestNodeMenuDoesNotScrollAnExercise(t *testing.T) {
 	before := eval[float64](p, place)
 	p.change(phone, discJS("A2"), menuEntry("Restart"))
 	require.InDelta(t, before, eval[float64](p, place), 1)
+}
+
+func TestBarOfAnExerciseCountsTheGoalsAndKeepsItsButtonsInPlace(t *testing.T) {
+	t.Parallel()
+	const places = `JSON.stringify([...document.querySelectorAll(".run-history button")].map(
+		(b) => [b.innerText, b.getBoundingClientRect()]))`
+	p := openShared(t, phone, linkOf(t, []byte(homework)))
+	p.awaitText(".tally", "0 of 2")
+	before := eval[string](p, places)
+
+	p.change(phone, namedButton("Only to A1: accept(1, tea)"))
+	require.Contains(t, p.text(".tally"), "1 of 2")
+	p.wait(fullyVisible(".tally") + " && " + fullyVisible(".save:enabled"))
+	require.Equal(t, before, eval[string](p, places))
+
+	p.change(phone, namedButton("Undo"))
+	require.Equal(t, before, eval[string](p, places))
 }

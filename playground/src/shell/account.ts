@@ -18,7 +18,7 @@ import { withCodeSpans } from "../panels/placeholder";
 import { lessonOriginal } from "../state/lesson-variation";
 import { type Heading, trustedHeading } from "../state/origin";
 import { changesFrom } from "./changes";
-import { isExercise } from "./exercise";
+import { isExercise, isSolved } from "./exercise";
 import { areInherited, failuresOf, plainExpectations } from "./expectations";
 import { isFromLibrary } from "./heading";
 import { isOwnRun } from "./moves";
@@ -125,7 +125,8 @@ export function ending(app: App): Part {
     else app.player.playTo(position, PLAYED_SECONDS);
     revealPicture();
   };
-  const title = violated ? "What goes wrong" : isOwnRun(app) ? "So far" : "How it ends";
+  const isUnfinished = isOwnRun(app) && !isSolved(app);
+  const title = violated ? "What goes wrong" : isUnfinished ? "So far" : "How it ends";
   return html`<p class="ending ${violated ? "alarm" : ""}">
     <b>${title}:</b> ${text} ${violated ? cause(app) : nothing}
     <button class="jump" @click=${watch}>${violated ? "Watch it happen" : "Replay the run"}</button>

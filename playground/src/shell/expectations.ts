@@ -100,7 +100,8 @@ function inWords(app: App, { text }: Expectation): string {
   return goalInWords(text, hasBallots(app.run.state.describe!));
 }
 
-function progress(app: App): string {
+/** Says how many goals are met. */
+export function progress(app: App): string {
   const goals = goalsOf(app);
   const count = `${goals.filter(({ met }) => met).length} of ${goals.length} met`;
   if (!isExercise(app)) return `Expectations: ${count}`;

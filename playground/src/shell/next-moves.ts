@@ -9,7 +9,7 @@ import { listOf } from "../model/reasons";
 import { hasSlowDisks, unsyncedNodes } from "../model/slow-disks";
 import type { SettingsApp } from "../panels/settings-form";
 import { icon } from "../ui/icons";
-import { isExercise } from "./exercise";
+import { isExercise, isSolved } from "./exercise";
 import { openMessageList } from "./menu";
 import {
   addStep,
@@ -37,8 +37,9 @@ export function nextMoves(app: App): TemplateResult {
   const { shown, folded } = groupsOf(app);
   // The newest message continues the story, so its button stands out.
   const newest = Math.max(...shown.map(({ waiting }) => waiting.at(-1)!.send));
+  const needsMove = !isSolved(app);
   const buttons = (group: Group) =>
-    deliveryButtons(app, group, group.waiting.at(-1)!.send === newest);
+    deliveryButtons(app, group, needsMove && group.waiting.at(-1)!.send === newest);
   const hasClients = app.run.state.describe!.nodes.some(({ roles }) => roles.includes("client"));
   const firstAction = hasClients
     ? "a client to send a command"
@@ -48,7 +49,7 @@ export function nextMoves(app: App): TemplateResult {
     <div class="next-moves">${folded.map(buttons)}</div>
   </details>`;
   return html`<div class="next-moves" role="group" aria-label="Next steps">
-      ${proposalButtons(app, !shown.length)} ${syncButtons(app)} ${shown.map(buttons)}
+      ${proposalButtons(app, needsMove && !shown.length)} ${syncButtons(app)} ${shown.map(buttons)}
     </div>
     ${folded.length ? older : nothing}
     ${

@@ -18,7 +18,7 @@ import { icon } from "../ui/icons";
 import { aboutOriginal, changes, ending, moments, oncePerRun, rules } from "./account";
 import { codeLabel } from "./code-label";
 import { isExercise, isSolved } from "./exercise";
-import { areInherited, goalList, unmetExpectations } from "./expectations";
+import { areInherited, goalList, progress, unmetExpectations } from "./expectations";
 import { cases, narrow } from "./header";
 import { ballotPanel, looksLikeLesson } from "./lesson-look";
 import { openMessageList } from "./menu";
@@ -152,13 +152,20 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
       @click=${() => enqueue(app, async () => void (await action()))}>${name}</button>`;
   // A wider screen has this button in its header.
   const copy = html`<button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>`;
-  const save = html`<button class="act copy save" @click=${app.deferred!.savePage}>
-    ${icon("holds")}Save your answer</button>`;
-  return html`<div class="run-history" role="group" aria-label="Changes">
+  const save = html`<button class="act copy save" ?disabled=${!hasAnswer(session.text)}
+    @click=${app.deferred!.savePage}>Save your answer</button>`;
+  // On a phone, the goals have scrolled away by the time that the buttons are in sight.
+  const goals = () =>
+    html`<p class="tally">${app.run.state.verdict && app.run.isSettled ? progress(app) : noChange}</p>`;
+  // An exercise keeps the space for Redo, because a bar that wraps would move every button.
+  const hasRedo = session.canRedo || isExercise(app);
+  return html`<div class="run-history ${isSolved(app) ? "solved" : ""}"
+    role="group" aria-label="Changes">
+    ${isExercise(app) && narrow.matches ? goals() : nothing}
     ${hasUndo ? button("Undo", session.canUndo, () => session.undo()) : nothing}
-    ${session.canRedo ? button("Redo", true, () => session.redo()) : nothing}
     ${button(...wayBack(app))}
-    ${isSolved(app) ? save : narrow.matches ? copy : nothing}
+    ${hasRedo ? button("Redo", session.canRedo, () => session.redo()) : nothing}
+    ${isExercise(app) ? save : narrow.matches ? copy : nothing}
   </div>`;
 }
 
