@@ -254,3 +254,24 @@ func TestBarOfAnExerciseCountsTheGoalsAndKeepsItsButtonsInPlace(t *testing.T) {
 	p.change(phone, namedButton("Undo"))
 	require.Equal(t, before, eval[string](p, places))
 }
+
+func TestUndoInAReopenedAnswerStopsAtTheOpeningSteps(t *testing.T) {
+	t.Parallel()
+	student := openShared(t, desktop, linkOf(t, []byte(homework)))
+	student.wait(firstDeliveryJS)
+	opening := student.eventCount()
+	student.change(desktop, namedButton("Only to A1: accept(1, tea)"), namedButton("P2 proposes milk"))
+
+	p := openShared(t, desktop, student.currentFragment())
+	p.change(desktop, namedButton("Undo"))
+	require.Equal(t, []bool{true, false}, p.goals())
+	require.NotContains(t, p.text(".key-moments"), "P2")
+	p.change(desktop, namedButton("Undo"))
+	require.Equal(t, opening, p.eventCount())
+	require.True(t, eval[bool](p, namedButton("Undo")+".disabled"))
+
+	p.currentFragment()
+	p.reload()
+	p.change(desktop, namedButton("Redo"), namedButton("Redo"))
+	require.Equal(t, student.eventCount(), p.eventCount())
+}

@@ -7,6 +7,7 @@ import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
 import { eventForAction, messageEvents, startOfStep } from "../model/navigation";
 import { joinDeliveries } from "../model/script-edits";
+import { grow, root } from "../state/branches";
 import { firstEventOf } from "../state/landing";
 import { EMPTY_RUN } from "../state/url-state";
 import { isExercise, isPlainRunByHand } from "./exercise";
@@ -137,6 +138,22 @@ export async function shortenAnswer(app: App, text: string): Promise<void> {
   else await app.session.rewrite(text, "a new start", "");
   await settled(app);
   app.go(app.run.state.trace.count);
+}
+
+/** Undoes the last action. An answer that was opened without its history loses its last step. */
+export async function undo(app: App): Promise<void> {
+  if (app.session.canUndo || !isExercise(app)) return await app.session.undo();
+  const { text, position, branches } = app.run.state;
+  const { answer } = partsOf(text);
+  // A quick click may have been queued before the last step was removed.
+  if (!answer.length) return;
+
+  // The shorter answer gets no parent, so that the next Undo removes another step.
+  const shorter = withAnswer(text, answer.slice(0, -1));
+  const known = branches.length ? branches : root(text, position).branches;
+  const tree = grow({ branches: known, branch: -1 }, shorter, "one step fewer", 0);
+  app.run.set({ branches: tree.branches });
+  await shortenAnswer(app, shorter);
 }
 
 /** Adds a step at the current moment. */

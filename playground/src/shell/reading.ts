@@ -22,7 +22,7 @@ import { areInherited, goalList, progress, unmetExpectations } from "./expectati
 import { cases, narrow } from "./header";
 import { ballotPanel, looksLikeLesson } from "./lesson-look";
 import { openMessageList } from "./menu";
-import { enqueue, isActing, isBuilding, isNewRun, shortenAnswer } from "./moves";
+import { enqueue, isActing, isBuilding, isNewRun, shortenAnswer, undo } from "./moves";
 import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
 import { askForHeading } from "./run-forms";
 import { runSettings } from "./run-settings";
@@ -157,12 +157,13 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
   // On a phone, the goals have scrolled away by the time that the buttons are in sight.
   const goals = () =>
     html`<p class="tally">${app.run.state.verdict && app.run.isSettled ? progress(app) : noChange}</p>`;
+  const canUndo = session.canUndo || (isExercise(app) && hasAnswer(session.text));
   // An exercise keeps the space for Redo, because a bar that wraps would move every button.
   const hasRedo = session.canRedo || isExercise(app);
   return html`<div class="run-history ${isSolved(app) ? "solved" : ""}"
     role="group" aria-label="Changes">
     ${isExercise(app) && narrow.matches ? goals() : nothing}
-    ${hasUndo ? button("Undo", session.canUndo, () => session.undo()) : nothing}
+    ${hasUndo ? button("Undo", canUndo, () => undo(app)) : nothing}
     ${button(...wayBack(app))}
     ${hasRedo ? button("Redo", session.canRedo, () => session.redo()) : nothing}
     ${isExercise(app) ? save : narrow.matches ? copy : nothing}
