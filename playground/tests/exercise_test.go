@@ -68,7 +68,7 @@ func TestExerciseIsSolvedFromAFileAndTheCommandAcceptsTheSavedAnswer(t *testing.
 	p.wait(firstDeliveryJS)
 	require.Equal(t, []bool{false, false}, p.goals())
 	require.Regexp(t, "(?s)A1's last vote is for tea.*milk is chosen", p.text(".goals"))
-	require.NotRegexp(t, "No safety check|change the cluster|the title", p.visibleText())
+	require.NotRegexp(t, "No safety check|change the cluster|the title|the workbench", p.visibleText())
 	require.Empty(t, p.accessibilityViolations())
 
 	p.change(phone, namedButton("Only to A1: accept(1, tea)"))

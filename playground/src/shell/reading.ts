@@ -55,6 +55,9 @@ export function readingPage(app: SettingsApp): TemplateResult {
   const invites = narrow.matches && trace.count > 0 && !app.counterexamples.askedFrom;
   const change = html`<button class="jump"
     @click=${() => openMessageList(app)}>Change this run</button>`;
+  // An exercise does not offer this, because an edit there can change its opening steps.
+  const workbench = html`<button class="act"
+    @click=${() => openWorkbench(app)}>Open in the workbench</button>`;
   // A row of buttons that offers no choice can go once the pointer and the focus have left.
   const redraw = () => app.store.changed();
   const action = isOwn ? describe : invites ? change : nothing;
@@ -86,7 +89,7 @@ export function readingPage(app: SettingsApp): TemplateResult {
       ${searchLine(app)} ${cases(app)} ${rulesFirst ? nothing : derived(rules)}
       ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? ballotPanel(app) : nothing}
       ${derived(aboutOriginal)} ${movesFirst ? nothing : moves} ${trySettings(app)}
-      <button class="act" @click=${() => openWorkbench(app)}>Open in the workbench</button>
+      ${isExercise(app) ? nothing : workbench}
       ${notation(app)}
       <p class="quiet about-rings">Green rings mark the first quorum that chose the value.</p>
       <p class="quiet about-dots">Faint dots are messages that arrive later, or never.</p>
