@@ -36,6 +36,7 @@ func TestDroppedPageOpensItsRunLessonOrTrace(t *testing.T) {
 
 	p := openShared(t, desktop, "#new")
 	p.dropPage(sender.savePage())
+	p.awaitToast("Opened run.html")
 	p.awaitText(".changes", "is dropped")
 	require.Equal(t, sender.moment(), p.moment())
 

@@ -66,7 +66,12 @@ export async function openFile(app: App, file: File): Promise<void> {
   try {
     if (file.size > MAX_BYTES) throw new Error("it is larger than 256 MB");
     const saved = await savedLink(file);
-    if (saved) return await followLink(app, saved);
+    // The answers to one exercise look alike, so only the name shows that another has opened.
+    const announce = () => app.session.toast(`Opened ${file.name}.`);
+    if (saved) {
+      announce();
+      return await followLink(app, saved);
+    }
     const bytes = new Uint8Array(await file.arrayBuffer());
     if (isRecording(bytes)) return await app.openTrace(bytes, file.name);
     const text = textOf(bytes);
@@ -76,6 +81,7 @@ export async function openFile(app: App, file: File): Promise<void> {
     if (fragmentIn(text)) return await followLink(app, fragmentIn(text));
     if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
     app.openText(text);
+    announce();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     app.session.toast(`${file.name} cannot be opened: ${reason}.`, 10_000);
