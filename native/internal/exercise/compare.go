@@ -87,11 +87,27 @@ func (e *Exercise) compareOpening(steps []*scenario.Step) error {
 		if i == len(steps) {
 			return missingLineError("opening step", want.Pos.Line, want.Text)
 		}
-		if s := steps[i]; !isEquivalent(want, s) {
-			return errorAt(s.Pos.Line, s.Text, "replaces the opening step `"+want.Text+"`")
+		s := steps[i]
+		if isEquivalent(want, s) {
+			continue
 		}
+		if e.followsOpeningStep(s, i) {
+			text := fmt.Sprintf("the opening step `%s` is missing before line %d", want.Text, s.Pos.Line)
+			return &lineError{s.Pos.Line, text}
+		}
+		return errorAt(s.Pos.Line, s.Text, "replaces the opening step `"+want.Text+"`")
 	}
 	return nil
+}
+
+// followsOpeningStep reports whether s looks like a step that belongs after opening step i, rather
+// than an edited form of that step.
+func (e *Exercise) followsOpeningStep(s *scenario.Step, i int) bool {
+	if slices.ContainsFunc(e.opening[i+1:], func(o *scenario.Step) bool { return isEquivalent(o, s) }) {
+		return true
+	}
+	isSameAction := reflect.TypeOf(s.Action) == reflect.TypeOf(e.opening[i].Action)
+	return !isSameAction && isOffered(s, &e.task.Header)
 }
 
 func missingLineError(kind string, line int, text string) error {

@@ -13,7 +13,9 @@ package exercise
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/scenario"
@@ -180,12 +182,12 @@ func (e *Exercise) Check(answer *scenario.File) Result {
 		}
 		goal := Goal{Text: o.Expect.Text, Met: o.Met}
 		if !o.Met {
-			goal.Detail = o.Detail
+			goal.Detail = detailOf(&o)
 		}
 		result.Goals = append(result.Goals, goal)
 	}
 	if !verdict.Passed {
-		result.Reason = explainFailure(&verdict)
+		result.Reason = explainFailure(&verdict) + countUnmet(result.Goals)
 	}
 	return result
 }
@@ -258,7 +260,7 @@ func explainFailure(v *scenario.RunVerdict) string {
 		if o.Expect.Claim == nil {
 			return fmt.Sprintf("`%s`: %s", o.Expect.Text, o.Detail)
 		}
-		return fmt.Sprintf("`%s` is not met: %s", o.Expect.Text, o.Detail)
+		return fmt.Sprintf("`%s` is not met: %s", o.Expect.Text, detailOf(&o))
 	}
 	for _, c := range v.Checks {
 		if c.Status == check.Breaks {
@@ -266,6 +268,35 @@ func explainFailure(v *scenario.RunVerdict) string {
 		}
 	}
 	return "the run did not end"
+}
+
+// countUnmet returns a remark on the number of unmet goals, if the reason cannot name them all.
+func countUnmet(goals []Goal) string {
+	unmet := 0
+	for _, goal := range goals {
+		if !goal.Met {
+			unmet++
+		}
+	}
+	if unmet < 2 {
+		return ""
+	}
+	return fmt.Sprintf(" (%d of %d goals are not met)", unmet, len(goals))
+}
+
+// orderedGoal matches `expect A before B`. It skips quoted values, which can contain that keyword.
+var orderedGoal = regexp.MustCompile(`(?i)expect ((?:"[^"]*"|[^"])+?) before (.+)`)
+
+// detailOf says what happened instead of an expectation, and quotes the condition that never held.
+func detailOf(o *scenario.Outcome) string {
+	parts := orderedGoal.FindStringSubmatch(o.Expect.Text)
+	if parts == nil {
+		return o.Detail
+	}
+	return strings.NewReplacer(
+		"the first condition", "`"+parts[1]+"`",
+		"the second condition", "`"+parts[2]+"`",
+	).Replace(o.Detail)
 }
 
 func stepsOf(s *scenario.Scenario) []*scenario.Step {

@@ -90,6 +90,19 @@ func TestAnswerIsJudgedByTheTeachersGoals(t *testing.T) {
 	}
 }
 
+func TestReasonNamesTheConditionAndCountsTheUnmetGoals(t *testing.T) {
+	for goal, condition := range map[string]string{
+		"A1 accepted tea before chosen milk":       "A1 accepted tea",
+		"A1 is up before chosen milk":              "chosen milk",
+		`chosen "tea before milk" before A1 is up`: `chosen "tea before milk"`,
+	} {
+		text := settings + opening + "expect " + goal + "\nexpect A1 is up\n" + goals
+		reason := checkAnswer(t, text, text).Reason
+		require.Contains(t, reason, ": `"+condition+"` never became true")
+		require.Contains(t, reason, "2 of 3 goals")
+	}
+}
+
 func TestStudentCannotExcuseAViolation(t *testing.T) {
 	const broken = "protocol textbook adopt=none\nproposers P1\nacceptors A1\nschedule by-hand\n"
 	const ballot = "deliver all prepare\ndeliver all promise\ndeliver all accept\n"
@@ -134,8 +147,10 @@ func TestChangedSettingOrOpeningFailsAtItsLine(t *testing.T) {
 
 func TestMissingLineOfTheExerciseIsNamed(t *testing.T) {
 	for answer, missing := range map[string]string{
-		edited(t, "schedule by-hand\n", ""): "line 5 of the exercise, `schedule by-hand`",
-		settings + "P1 proposes tea\n":      "line 7 of the exercise, `deliver prepare P1 -> A1 A2`",
+		edited(t, "schedule by-hand\n", ""):    "line 5 of the exercise, `schedule by-hand`",
+		edited(t, "lose every accepted\n", ""): "`lose every accepted` is missing before line 8",
+		edited(t, "P1 proposes tea\n", ""):     "`P1 proposes tea` is missing before line 6",
+		settings + "P1 proposes tea\n":         "line 7 of the exercise, `deliver prepare P1 -> A1 A2`",
 	} {
 		result := checkAnswer(t, task, answer)
 		require.False(t, result.Passed)

@@ -36,8 +36,8 @@ type answerReport struct {
 	Passed bool            `json:"passed"`
 	Reason string          `json:"reason,omitempty"`
 	Line   int             `json:"line,omitempty"`
-	Steps  int             `json:"steps"`
-	Goals  []exercise.Goal `json:"goals,omitempty"`
+	Steps  *int            `json:"steps"` // nil if the answer was not run
+	Goals  []exercise.Goal `json:"goals"` // empty if the answer was not run
 }
 
 // runArgs validates the arguments of `synod run`, which takes several only with --task.
@@ -89,20 +89,23 @@ func (f *runFlags) checkAnswers(w io.Writer, answers []string) error {
 }
 
 func checkAnswer(task *exercise.Exercise, arg string) answerReport {
+	report := answerReport{File: arg, Goals: []exercise.Goal{}}
 	file, err := loadAndParseScenario(arg)
 	if err != nil {
-		return answerReport{File: arg, Result: answerUnreadable, Reason: err.Error()}
+		report.Result = answerUnreadable
+		report.Reason = err.Error()
+		return report
 	}
 
 	result := task.Check(file)
-	report := answerReport{
-		File:   arg,
-		Result: answerFailed,
-		Passed: result.Passed,
-		Reason: result.Reason,
-		Line:   result.Line,
-		Steps:  result.Steps,
-		Goals:  result.Goals,
+	report.Result = answerFailed
+	report.Passed = result.Passed
+	report.Reason = result.Reason
+	report.Line = result.Line
+	// An answer that breaks a rule is not run, so it has no results.
+	if len(result.Goals) > 0 {
+		report.Steps = &result.Steps
+		report.Goals = result.Goals
 	}
 	if result.Passed {
 		report.Result = answerPassed
@@ -124,10 +127,10 @@ func (r *answerReport) text(number int) string {
 		line = fmt.Sprintf("%s: UNREADABLE: %s", name, r.Reason)
 	case !r.Passed:
 		line = fmt.Sprintf("%s: FAILED: %s", name, r.Reason)
-	case r.Steps == 1:
+	case *r.Steps == 1:
 		line = name + ": passed in 1 step"
 	default:
-		line = fmt.Sprintf("%s: passed in %d steps", name, r.Steps)
+		line = fmt.Sprintf("%s: passed in %d steps", name, *r.Steps)
 	}
 
 	// A student chooses the file's name and text, which must not add a line or move the cursor.

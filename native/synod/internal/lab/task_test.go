@@ -78,6 +78,9 @@ func TestTaskPrintsOneLineForEachAnswer(t *testing.T) {
 		[]string{"unreadable", "unreadable", "unreadable", "failed", "failed", "passed", "passed"},
 		results)
 	require.Contains(t, lines[3], `"line":6`)
+	for _, notRun := range lines[:4] {
+		require.Contains(t, notRun, `"steps":null,"goals":[]`)
+	}
 	require.JSONEq(t, `{"file": "ann.synod", "result": "passed", "passed": true, "steps": 4,
 		"goals": [{"text": "expect chosen tea", "met": true}]}`, lines[5])
 }
