@@ -93,7 +93,7 @@ func TestAnswerIsJudgedByTheTeachersGoals(t *testing.T) {
 func TestReasonNamesTheConditionAndCountsTheUnmetGoals(t *testing.T) {
 	for goal, condition := range map[string]string{
 		"A1 accepted tea before chosen milk":       "A1 accepted tea",
-		"A1 is up before chosen milk":              "chosen milk",
+		"A1 received prepare before chosen milk":   "chosen milk",
 		`chosen "tea before milk" before A1 is up`: `chosen "tea before milk"`,
 	} {
 		text := settings + opening + "expect " + goal + "\nexpect A1 is up\n" + goals
