@@ -265,8 +265,9 @@ func (c claim) isElected() bool {
 	// The first message of a leader without a recording dates its election only roughly.
 	isRecordedNow := func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }
 	if !c.anyLife(c.nodes[0][0], isRecordedNow) {
-		c.slack += time.Second + c.longestDelay
+		c.slack += time.Second
 	}
+	c.slack += c.longestDelay // the leader may have died before it wrote its own event
 	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
 		return r.life.id == c.nodes[0][0] && c.isNow(r.from)
 	})

@@ -250,8 +250,21 @@ func (l *processLife) followsDuring(leader paxos.NodeID, i interval) bool {
 	return false
 }
 
-// madeProgressWithin reports whether a slot was both proposed and chosen within an interval.
+// madeProgressWithin reports whether a slot was both proposed and chosen within an interval. A slot
+// does not count if it was chosen by a node that woke up, because its proposer need not have been
+// running any more.
 func (g *groundTruth) madeProgressWithin(i interval) bool {
-	slot, _ := slices.BinarySearch(g.proposedAt, i.from)
-	return slot < len(g.proposedAt) && slot < len(g.chosenAt) && g.chosenAt[slot] <= i.to
+	first, _ := slices.BinarySearch(g.proposedAt, i.from)
+	for slot := first; slot < min(len(g.proposedAt), len(g.chosenAt)); slot++ {
+		voting := interval{g.proposedAt[slot], g.chosenAt[slot]}
+		if voting.to > i.to {
+			break
+		}
+		endsDuring := func(pause interval) bool { return voting.overlaps(interval{pause.to, pause.to}) }
+		wakes := func(l *processLife) bool { return slices.ContainsFunc(l.pauses, endsDuring) }
+		if !slices.ContainsFunc(g.lives, wakes) {
+			return true
+		}
+	}
+	return false
 }

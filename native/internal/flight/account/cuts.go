@@ -218,11 +218,20 @@ func (h *History) cutFact(c cut) *fact {
 
 	f.singular = c.state(f.leader)
 	senders, _ := c.ends()
-	isUnknown := func(id uint8) bool { return !h.coversOnset(id, at) }
+	isUnknown := func(id uint8) bool { return !h.keepsRunning(id, at) }
 	if !slices.ContainsFunc(senders, isUnknown) {
 		f.singular += pick(senders, ", which keeps running", ", which keep running")
 	}
 	return f
+}
+
+// keepsRunning reports whether a node's own lines show that it runs for a while after a moment.
+func (h *History) keepsRunning(id uint8, at Time) bool {
+	if !h.coversOnset(id, at) {
+		return false
+	}
+	p := h.node(id).processAt(at)
+	return p != nil && p.last >= at+h.patience
 }
 
 // healingFacts says when the links of a cut work again. Links that heal together share a line.

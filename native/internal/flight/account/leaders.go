@@ -107,7 +107,10 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 		case e.Kind == trace.StepDown && current != nil:
 			current.to = e.At
 			current.stepsDown = true
-			current.successor = successorOf(p.events[:i], e.At, current.ballot)
+			// A node that wins in this very step sends the same heartbeats as one that hands over.
+			if current.from < e.At {
+				current.successor = successorOf(p.events[:i], e.At, current.ballot)
+			}
 			current = nil
 		}
 	}
@@ -149,7 +152,9 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 		case e.Ballot.Owner() == 0:
 		case n.IsMark(e):
 			all.see(e.Ballot, e.At)
-		case !isFromOwner || n.mayHaveWaited(e):
+		case !isFromOwner:
+		case n.mayHaveWaited(e) && all.of(e.Ballot).from != forever:
+			// A stale message can reveal a term, but does not prolong it.
 		case !isSendUnrecorded(e):
 			// The leader's own recording has the exact time.
 		case e.IsBeat || all.of(e.Ballot).from < e.At:

@@ -172,7 +172,8 @@ func (n *node) findGaps(p *process) {
 				n.covered = append(n.covered, span{coveredFrom, gap.from + 1})
 				coveredFrom = gap.to
 			}
-		case p.beats && p.firstSend <= gap.from && p.beatsDuring(span{e.At, e.At + p.patience}):
+		case p.beats && p.firstSend <= gap.from && p.beatsDuring(span{e.At, e.At + events.Millisecond}):
+			// Its heartbeat was overdue. A node that merely had nobody to talk to keeps its rhythm.
 			n.pauses = append(n.pauses, gap)
 		}
 

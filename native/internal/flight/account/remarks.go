@@ -129,20 +129,20 @@ func (h *History) hasOneWorkingLeader(during span) bool {
 // missingRecordings names the nodes that take part in a period, but have no recording.
 func (h *History) missingRecordings(period span) string {
 	missing := map[uint8]bool{}
+	for _, s := range h.silences {
+		missing[s.sender] = h.lastHeard(s.sender, forever) == 0
+	}
+
+	// A witness has no recorder. Its heartbeats never name a leader.
+	namesLeader := func(e *events.Event) bool { return e.IsBeat && e.Ballot != 0 }
 	for _, n := range h.nodes {
-		for peer := range n.deliveries {
-			// A witness has no recorder. Its heartbeats never name a leader.
-			namesLeader := func(e *events.Event) bool { return e.IsBeat && e.Ballot != 0 }
-			if slices.ContainsFunc(n.deliveries[peer], namesLeader) {
-				missing[peer] = true
-			}
+		for peer, deliveries := range n.deliveries {
+			missing[peer] = missing[peer] || slices.ContainsFunc(deliveries, namesLeader)
 		}
 	}
-	for _, s := range h.silences {
-		missing[s.sender] = true
-	}
-	maps.DeleteFunc(missing, func(id uint8, _ bool) bool {
-		return h.node(id) != nil || h.removalOf(id, period.from) < period.from
+
+	maps.DeleteFunc(missing, func(id uint8, isNode bool) bool {
+		return !isNode || h.node(id) != nil || h.removalOf(id, period.from) < period.from
 	})
 
 	nodes := slices.Collect(maps.Keys(missing))
