@@ -105,8 +105,6 @@ export interface App {
   openText(text: string, view?: View): void;
   /** Shows a trace, given as JSON lines or as the recording of a node. */
   openTrace(events: string | Uint8Array, name: string): Promise<void>;
-  /** Saves the last minute of the live cluster as a file and a link. */
-  saveLastMinute(): void;
   copyLink(): void;
   /** Returns the link to a scenario, or "" while the link is still being encoded. */
   linkTo(text: string, view: View): string;

@@ -10,6 +10,7 @@ import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
 import { pageCores } from "./engine/cores";
 import { encodeTrace, type Link } from "./engine/link";
 import { cacheSite, onNewerVersion } from "./engine/site";
+import type { ClusterApp } from "./live/cluster";
 import { detailChoice } from "./panels/detail-choice";
 import { errorBoard, hasOnlyErrors } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
@@ -50,6 +51,8 @@ const session = new Session(store, store.run, cores, tabStorage());
 const player = new Player(store);
 const lessons = new Lessons(store, session, player, leave);
 let loaded: Loaded | undefined;
+/** The app with its live cluster, if real nodes serve the page. */
+let served: ClusterApp | undefined;
 /** The trace that was last opened from a file or a link. */
 let file: ExternalRun | undefined;
 const address = new Address(store, session, lessons, show, openSharedTrace, openWriter);
@@ -74,7 +77,7 @@ const app: App = {
     );
   },
   get picture() {
-    if (loaded?.app.cluster.showsOverview) return "cluster";
+    if (served?.cluster.showsOverview) return "cluster";
     // The diagram would reveal the nodes that a lesson conceals.
     if (app.calm && lessons.hidden.length) return "cluster";
     // A lesson's two diagrams are drawn in the place of the cluster.
@@ -113,7 +116,6 @@ const app: App = {
     const lines = typeof events === "string" ? events : await file!.core.lines(0);
     address.put(await encodeTrace(lines, store.run.state.position - 1));
   },
-  saveLastMinute: () => void loaded?.views.saveLastMinute(loaded.app),
   copyLink: () => loaded?.views.copyRunLink(loaded.app),
   linkTo: (text, view) => address.linkTo(text, view),
   toggleTheme() {
@@ -179,7 +181,7 @@ function shouldLoadDeferred(): boolean {
  * scenario tab switches to the scenario's run. The other tabs keep the current run.
  */
 function show(tab: Tab): void {
-  if (tab === "cluster" && loaded?.app.cluster.present) showRun(loaded.app.cluster.run);
+  if (tab === "cluster" && served?.cluster.present) showRun(served.cluster.run);
   if (tab === "text") showRun(session.run);
   store.set({ tab, reading: false });
 }
@@ -192,7 +194,7 @@ function showRun(run: Run): void {
 
 /** Returns the object that produces the displayed run: the session, the live cluster or a file. */
 function sourceOfRun(): Session | ExternalRun | undefined {
-  return [session, loaded?.app.cluster.feed, file].find((source) => source?.run === store.run);
+  return [session, served?.cluster.feed, file].find((source) => source?.run === store.run);
 }
 
 /** Shows a trace, given as JSON lines or as a node's recording. */
@@ -255,7 +257,7 @@ async function openEntry(entry: Entry): Promise<void> {
 
 function side(): TemplateResult {
   const wanted = store.state.tab;
-  const clustered = loaded?.app.cluster.present;
+  const clustered = served?.cluster.present;
   const tab = wanted === "cluster" && !clustered ? "inspect" : wanted;
   const tabs: [Tab, string][] = [
     ["inspect", "Inspect"],
@@ -289,7 +291,7 @@ function side(): TemplateResult {
 }
 
 function onTabClick(tab: Tab): void {
-  const cluster = loaded?.app.cluster;
+  const cluster = served?.cluster;
   // The cluster's overview would hide the very tab that was chosen.
   if (tab === "cluster" && store.run !== cluster?.run) cluster?.showDetails(true);
   show(tab);
@@ -318,7 +320,7 @@ function panel(tab: Tab): TemplateResult | undefined {
     case "events":
       return views.events(app);
     case "cluster":
-      return views.live(app)?.clusterPanel(app) ?? html`<p>Loading…</p>`;
+      return (served && views.live(app)?.clusterPanel(served)) ?? html`<p>Loading…</p>`;
   }
 }
 
@@ -345,11 +347,11 @@ function draw(): void {
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.body.classList.toggle("real", store.run.state.source === "cluster");
   document.title = title ? `${title} · Synod` : "Synod";
-  const overview = loaded?.app.cluster.showsOverview ?? false;
+  const overview = served?.cluster.showsOverview ?? false;
   keepFocus(() => {
     document.body.classList.toggle("playing", overview);
     document.body.classList.toggle("overview", overview);
-    if (loaded?.app.cluster.present) loaded.views.live(app)?.drawOverview(loaded.app);
+    if (served?.cluster.present) loaded?.views.live(app)?.drawOverview(served);
     if (!overview) panels();
     surroundings();
   });
@@ -376,9 +378,12 @@ function drawCluster(): void {
     return void render(nothing, nodes);
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   const { source } = store.run.state;
-  const { views } = loaded;
-  const picture = source === "cluster" ? views.live(app)?.livePicture : views.clusterPicture;
-  keepFocus(() => render(picture?.(loaded!.app, box, pick, drawCluster), nodes));
+  const { views, app: loadedApp } = loaded;
+  const picture = () =>
+    served && source === "cluster"
+      ? views.live(app)?.livePicture(served, box, pick, drawCluster)
+      : views.clusterPicture(loadedApp, box, pick, drawCluster);
+  keepFocus(() => render(picture(), nodes));
 }
 
 function panels(): void {
@@ -518,8 +523,12 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => store.changed());
   store.set({ staged: framed, paths: await paths });
   const asked = location.hash.length > 1;
-  if (nodes.length) await (await loadDeferred()).app.cluster.join(nodes);
-  const clustered = loaded?.app.cluster.present ?? false;
+  if (nodes.length) {
+    const { views } = await loadDeferred();
+    served = await views.addCluster(app, cores);
+    await served.cluster.join(nodes);
+  }
+  const clustered = served?.cluster.present ?? false;
   // A lesson does not need the library yet. It does need the code that is loaded after the first
   // render, so fetch that right away.
   const isLesson = address.opensLesson(clustered);

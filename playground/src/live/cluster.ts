@@ -1,10 +1,9 @@
 // The live cluster that serves this page. The traces of its nodes are merged into one run.
 
 import type { App } from "../app";
-import type { Cores } from "../engine/cores";
 import { encodeTrace } from "../engine/link";
 import { sensitiveNotice } from "../model/sensitive";
-import { ExternalRun } from "../state/external-run";
+import type { ExternalRun } from "../state/external-run";
 import type { Run } from "../state/run";
 import type { Listing } from "../state/served-by";
 import type { Store } from "../state/store";
@@ -46,7 +45,6 @@ interface LastMinute {
 
 export class Cluster {
   readonly run: Run;
-  readonly feed: ExternalRun;
   members: Member[] = [];
   /** Undefined if no node serves keys to the page. */
   keys: KeyForm | undefined;
@@ -73,10 +71,9 @@ export class Cluster {
 
   constructor(
     private store: Store,
-    cores: Cores,
+    readonly feed: ExternalRun,
   ) {
-    this.run = store.newRun();
-    this.feed = new ExternalRun(this.run, cores, "cluster", "Your cluster");
+    this.run = feed.run;
   }
 
   get present(): boolean {

@@ -4,6 +4,7 @@ import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { Picture } from "../state/store";
 import type { ClusterApp } from "./cluster";
 import { healthView, verdict } from "./health";
+import { saveLastMinute } from "./last-minute";
 import { livePicture } from "./picture";
 import { tourView } from "./tour";
 
@@ -68,6 +69,6 @@ function actionBar(app: ClusterApp): TemplateResult {
     <button class="button" @click=${open("diagram")}>Diagram</button>
     <button class="button" @click=${open("cluster")}>Events</button>
     <button class="button long" ?disabled=${!cluster.hasLastMinute}
-      @click=${() => app.saveLastMinute()}>Save the last minute</button>
+      @click=${() => saveLastMinute(app)}>Save the last minute</button>
   </div>`;
 }

@@ -1,15 +1,17 @@
 // The heading above a run that does not come from a scenario: the live cluster, or a file.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
 import { countEvents } from "../model/trace-account";
 import { icon } from "../ui/icons";
 import type { ClusterApp } from "./cluster";
 import { extentOf, several } from "./extent";
+import { saveLastMinute } from "./last-minute";
 import { summary } from "./sentence";
 
-export function traceHeader(app: ClusterApp): TemplateResult {
-  const { source, broken } = app.run.state;
-  return html`${source === "cluster" ? cluster(app) : html`<h1>${app.heading.title}</h1>${file(app)}`}
+export function traceHeader(app: App): TemplateResult {
+  const { broken } = app.run.state;
+  return html`${showsCluster(app) ? cluster(app) : html`<h1>${app.heading.title}</h1>${file(app)}`}
     ${
       broken
         ? html`<p class="alarm" role="alert">
@@ -17,6 +19,10 @@ export function traceHeader(app: ClusterApp): TemplateResult {
           </p>`
         : nothing
     }`;
+}
+
+function showsCluster(app: App): app is ClusterApp {
+  return app.run.state.source === "cluster";
 }
 
 function cluster(app: ClusterApp): TemplateResult {
@@ -34,13 +40,13 @@ function cluster(app: ClusterApp): TemplateResult {
         ${icon(moved ? "play" : "pause")} ${moved ? "Back to now" : "Pause"}
       </button>
       <button class="act" ?disabled=${!app.cluster.hasLastMinute}
-        @click=${() => app.saveLastMinute()}>
+        @click=${() => saveLastMinute(app)}>
         Save the last minute
       </button>
     </div>`;
 }
 
-function file(app: ClusterApp): TemplateResult {
+function file(app: App): TemplateResult {
   const { trace } = app.run.state;
   const notes = trace.count - countEvents(trace);
   const counted = notes
@@ -50,7 +56,7 @@ function file(app: ClusterApp): TemplateResult {
   ${otherVersion(app)} ${comparison(app)}`;
 }
 
-function otherVersion(app: ClusterApp): TemplateResult | typeof nothing {
+function otherVersion(app: App): TemplateResult | typeof nothing {
   const foreign = app.run.state.describe?.foreign;
   if (!foreign) return nothing;
   const { program, abandoned } = foreign;
@@ -62,7 +68,7 @@ function otherVersion(app: ClusterApp): TemplateResult | typeof nothing {
   </p>`;
 }
 
-function comparison(app: ClusterApp): TemplateResult | typeof nothing {
+function comparison(app: App): TemplateResult | typeof nothing {
   const { replayed, foreign } = app.run.state.describe ?? {};
   if (!replayed) return nothing;
   const { decisions, different, first, thinned } = replayed;

@@ -1,6 +1,7 @@
-// The views of a real cluster, and the heading of a trace in the Workbench. They form a chunk that
-// no other page fetches.
+// The connection to a real cluster, its views, and the heading of a trace in the Workbench. They
+// form a chunk that no other page fetches.
 
+export { Cluster } from "./cluster";
 export { drawOverview } from "./overview";
 export { clusterPanel } from "./panel";
 export { livePicture } from "./picture";

@@ -15,7 +15,7 @@ import { stepLesson } from "../learn/lesson-steps";
 import { parseGame } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
 import { type DiagramsApp, RunBeside } from "../learn/two-diagrams";
-import { Cluster, type ClusterApp } from "../live/cluster";
+import type { ClusterApp } from "../live/cluster";
 import { withoutFinding } from "../model/failure";
 import { messageEvents } from "../model/navigation";
 import { whyButton } from "../panels/causes";
@@ -30,6 +30,7 @@ import { stateViews } from "../panels/state-views";
 import { loadTexts } from "../state/catalog";
 import { Counterexamples } from "../state/counterexamples";
 import { Experiment } from "../state/experiment";
+import { ExternalRun } from "../state/external-run";
 import { sharedText } from "../state/lesson-variation";
 import { MyRuns } from "../state/my-runs";
 import { Question } from "../state/question";
@@ -56,7 +57,6 @@ export { comparison } from "../panels/compare";
 export { events } from "../panels/event-list";
 export { applyDraft } from "../panels/faults";
 export { legend } from "../panels/legend";
-export { ExternalRun } from "../state/external-run";
 export { clusterPicture } from "./cluster-picture";
 export { inspector } from "./inspector";
 export { helpSheet } from "./keyboard";
@@ -64,15 +64,15 @@ export { library } from "./library";
 export { copyRunLink } from "./links";
 export { menu } from "./menu";
 export { isActing } from "./moves";
-export { saveLastMinute } from "./share";
 export { showAccount } from "./trace-page";
+
+export { ExternalRun };
 
 export const strip = new Strip();
 
 /** The app with the state of every feature in this chunk. */
 export interface LoadedApp
-  extends ClusterApp,
-    CompareApp,
+  extends CompareApp,
     DiagramsApp,
     EditorApp,
     GameApp,
@@ -125,6 +125,14 @@ function onDemand<T>(name: string, load: () => Promise<T>): (app: App) => T | un
 
 export const live = onDemand("The view of the cluster", () => import("../live/views"));
 
+/** Adds the live cluster to the app. Only a page that real nodes serve needs its code. */
+export async function addCluster(app: App, cores: Cores): Promise<ClusterApp> {
+  const { Cluster } = await import("../live/views");
+  // If the cluster's chunk imported ExternalRun, the first download would split into more files.
+  const feed = new ExternalRun(app.store.newRun(), cores, "cluster", "Your cluster");
+  return Object.assign(app, { cluster: new Cluster(app.store, feed) });
+}
+
 function lazyExercise(app: App, cores: Cores): () => TemplateResult {
   const exercise = onDemand(
     "The exercise",
@@ -145,7 +153,6 @@ export function load(base: App, cores: Cores): LoadedApp {
   const { store, session } = base;
   const experiment = new Experiment(store, session, cores);
   const app: LoadedApp = Object.assign(base, {
-    cluster: new Cluster(store, cores),
     comparison: new Comparison(store, cores),
     runBeside: new RunBeside(base, cores),
     question: new Question(store, session, cores),

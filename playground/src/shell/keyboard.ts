@@ -30,11 +30,11 @@ const list: [string[], string][] = [
   [["?"], "Show this list"],
 ];
 
-export function listenKeys(app: ClusterApp): void {
+export function listenKeys(app: App & Partial<ClusterApp>): void {
   document.addEventListener("keydown", (e) => {
     if (e.defaultPrevented || e.altKey) return;
     // The overview of a real cluster has no playhead to move, and no scenario to edit.
-    if (app.cluster.showsOverview && e.key !== "Escape") return;
+    if (app.cluster?.showsOverview && e.key !== "Escape") return;
     if (e.key !== "Escape" && isForLibrary(app, e)) return typeIntoSearch(e);
     if (e.ctrlKey || e.metaKey) {
       if (!isTyping(e) && handleUndo(app, e)) e.preventDefault();

@@ -4,13 +4,9 @@ import type { App } from "../app";
 import { paint } from "../diagram/paint";
 import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
-import type { ClusterApp } from "../live/cluster";
 import { hasAccount } from "../model/trace-account";
 import { ROUTINE } from "../panels/causes";
 import { missingFrom } from "../play/safeguards";
-import type { Offer } from "../state/store";
-import { copy } from "../ui/clipboard";
-import { save } from "../ui/download";
 import { clusterAtMoment } from "./cluster-picture";
 import { captionAt } from "./summary";
 
@@ -83,39 +79,4 @@ function lastNotable({ run }: App, position: number): number {
   for (let step = now; step > Math.max(0, now - CAPTION_STEPS); step--)
     if (!ROUTINE.has(run.state.trace.kind(steps.position(step) - 1))) return steps.position(step);
   return position;
-}
-
-/** How long the toast about a saved trace stays. It has several sentences. */
-const SAVED_MS = 20_000;
-
-/** Saves the last minute of the live cluster as a file, and copies a link if there is one. */
-export function saveLastMinute(app: ClusterApp): void {
-  app.session.toast("Collecting the last minute…", SAVED_MS);
-  saveAndAnnounce(app).catch((error: Error) =>
-    app.session.toast(`Could not save the last minute: ${error.message}.`, SAVED_MS),
-  );
-}
-
-async function saveAndAnnounce(app: ClusterApp): Promise<void> {
-  const { cluster, address, session } = app;
-  const { trace, link, notice } = await cluster.lastMinute();
-  const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
-  save(new Blob([trace], { type: "application/x-ndjson" }), name);
-
-  const isCopied = link && (await copy(address.base + link));
-  const sentences = [
-    `Saved the last minute as ${name}. Drop the file on this page to open it.`,
-    isCopied && `A link to it was copied too (${link.length.toLocaleString("en")} characters).`,
-    !link && `At ${Math.ceil(trace.length / 1024)} KB, it is too long for a link.`,
-    notice,
-    !cluster.controlled && "For an account of what happened, run synod trace.",
-  ];
-  const open: Offer = [
-    "Show what happened",
-    () => {
-      session.toast("");
-      void app.openTrace(trace, name);
-    },
-  ];
-  session.toast(sentences.filter(Boolean).join(" "), SAVED_MS, cluster.controlled ? [open] : []);
 }
