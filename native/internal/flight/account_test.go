@@ -269,11 +269,23 @@ func TestIncidentAfterAStepOfAClockIsKept(t *testing.T) {
 	}
 }
 
+func TestCopyOfAnIdleNodeThatIsStillHeardIsCalm(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.idle(time.Minute)
+	copied := Recording{Events: slices.Clone(c.recordings[2].Events), Dead: true}
+	c.now = c.now.Add(-30 * time.Second)
+	c.run(10 * time.Second)
+	c.recordings[2] = copied
+	require.Equal(t, []string{"The cluster is calm: the recordings show no fault, and node 1 leads."},
+		c.account(0)[1:])
+}
+
 func TestLeaderThatIsReplacedAtOnceIsNotTakenForACopy(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(10 * time.Second)
 	c.recordings[1].Dead = true
-	require.Len(t, c.account(0), 2, "its peers have heard it to the end")
+	require.Contains(t, c.account(0)[1], "unless the files are copies")
 
 	c.silent[1] = true
 	c.run(100 * time.Millisecond)

@@ -76,8 +76,8 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 		p.ending = witnessed
 	case back != forever:
 		p.ending = unwitnessed
-	case h.isHeardToTheEnd(p):
-		// The files are a copy, or the process has only just died.
+	case p.endsIdle && h.isHeardToTheEnd(p):
+		// The files of an idle node end in a mark anyway, so nothing suggests that it has died.
 	default:
 		p.ending = endedOrCopied
 	}
