@@ -105,6 +105,22 @@ func TestNodeWithoutARecordingOnlyFallsSilent(t *testing.T) {
 	require.NotContains(t, string(c.merge(0, 2, 3).Lines()), "prepare", "it would stay in flight")
 }
 
+func TestNewClusterIsCalmWithoutTheRecordingOfItsLeader(t *testing.T) {
+	c := newScriptedCluster()
+	for node := 2; node <= 3; node++ {
+		c.note(node, "starts")
+		c.configure(node, 1, "1 2 3", "")
+	}
+	c.now = c.now.Add(500 * time.Millisecond)
+	c.record(2, "promise", "%s", c.ballot())
+	c.run(5 * time.Second)
+	require.Equal(t, []string{
+		"10:09:00.0  Nodes 2 and 3 start without any data, as in a new cluster.",
+		"10:09:00.6  Node 1 leads.",
+		"The cluster is calm: the recordings show no fault, and node 1 leads.",
+	}, c.account(0, 2, 3)[1:4])
+}
+
 func TestCopiedRecordingIsNotADeath(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(10 * time.Second)

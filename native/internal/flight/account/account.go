@@ -84,8 +84,8 @@ func Reconstruct(recordings []Recording, clocks events.Clocks) *History {
 	}
 
 	h.explainEndings()
-	h.findTerms()
 	h.findConfigs()
+	h.findTerms()
 	h.findSilences()
 	h.findOutages()
 	return h

@@ -22,6 +22,8 @@ type term struct {
 	successor uint8 // the node that the leader has told to take over, or 0
 	// notYetAt is the last time before the term at which a heartbeat shows its node not to lead.
 	notYetAt Time
+	// promisedAt is when a recorded node first promised the ballot, or 0.
+	promisedAt Time
 	// process is the leader's, if its recording ends during the term.
 	process *process
 }
@@ -76,7 +78,7 @@ func (h *History) findTerms() {
 			h.terms[last].to = t.from
 			h.terms[last].successor = 0 // any hand-over came too late
 		}
-		t.isDated = t.isDated || (t.notYetAt != 0 && t.from-t.notYetAt < maxElectionTime)
+		t.isDated = t.isDated || h.beginsWhenFirstSeen(t)
 		h.terms = append(h.terms, t)
 	}
 
@@ -86,6 +88,18 @@ func (h *History) findTerms() {
 			t.to = forever
 		}
 	}
+}
+
+// beginsWhenFirstSeen reports whether a term cannot be much older than its first sign.
+func (h *History) beginsWhenFirstSeen(t *term) bool {
+	if t.from-t.notYetAt < maxElectionTime {
+		return true
+	}
+
+	// A promise can come long after the election, unless the leader needed that of a recorded node.
+	c := h.configAt(t.promisedAt)
+	isNeeded := h.countUncovered(c.voters, t.promisedAt) < c.smallest
+	return isNeeded && t.from-t.promisedAt < maxElectionTime
 }
 
 // addOwnTerms adds the terms in which a process has led.
@@ -152,6 +166,9 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 		case e.Ballot.Owner() == 0:
 		case n.IsMark(e):
 			all.see(e.Ballot, e.At)
+		case e.Kind == trace.Promise:
+			t := all.of(e.Ballot)
+			t.promisedAt = min(cmp.Or(t.promisedAt, forever), e.At)
 		case !isFromOwner:
 		case n.mayHaveWaited(e) && all.of(e.Ballot).from != forever:
 			// A stale message can reveal a term, but does not prolong it.

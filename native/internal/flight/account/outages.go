@@ -114,13 +114,7 @@ func (h *History) turningPoints() []Time {
 
 func (h *History) serviceAt(at Time) service {
 	c := h.configAt(at)
-	unknown := 0
-	for _, id := range c.voters {
-		if !h.covers(id, at) {
-			unknown++
-		}
-	}
-
+	unknown := h.countUncovered(c.voters, at)
 	hasQuorum := func(id uint8) bool { return h.contactsOf(id, c, at) >= c.accept }
 	t := h.termAt(at)
 	switch {
@@ -136,6 +130,16 @@ func (h *History) serviceAt(at Time) service {
 		return leaderless
 	}
 	return quorumless
+}
+
+// countUncovered counts the nodes that no recording covers at the given time.
+func (h *History) countUncovered(nodes []uint8, at Time) (count int) {
+	for _, id := range nodes {
+		if !h.covers(id, at) {
+			count++
+		}
+	}
+	return count
 }
 
 // mayHaveEnded reports whether a time lies between the earliest and the latest end of a process.
