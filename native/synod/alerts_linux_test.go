@@ -162,11 +162,3 @@ func (c *processCluster) lead(n int) {
 func (c *processCluster) keepBusy(work func(context.Context, int)) (stop func()) {
 	return (&loadedCluster{processCluster: c}).repeat(4, work)
 }
-
-// metric returns the value of a series of a node, or 0 if there is none.
-func (c *processCluster) metric(n int, series string) float64 {
-	_, rest, _ := strings.Cut(c.httpGet(n, "/metrics"), "\n"+series+" ")
-	text, _, _ := strings.Cut(rest, "\n")
-	value, _ := strconv.ParseFloat(text, 64)
-	return value
-}

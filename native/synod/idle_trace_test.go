@@ -70,7 +70,7 @@ func TestNodeOnANewDiskLogsTheRoundOfItsLeader(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)
 	c.startAll()
-	c.lead(2)
+	put(t, c.client(c.leader()), "key", "value")
 	c.kill(3)
 	require.NoError(t, os.RemoveAll(c.dataDir(3)))
 	c.start(3)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -346,3 +347,11 @@ const (
 )
 
 type listenAddresses struct{ client, peer, http string }
+
+// metric returns the value of a series of a node, or 0 if there is none.
+func (c *processCluster) metric(n int, series string) float64 {
+	_, rest, _ := strings.Cut(c.httpGet(n, "/metrics"), "\n"+series+" ")
+	text, _, _ := strings.Cut(rest, "\n")
+	value, _ := strconv.ParseFloat(text, 64)
+	return value
+}
