@@ -157,7 +157,7 @@ func (v *accountView) timeOf(at events.Time) time.Duration {
 }
 
 var (
-	electionPattern = regexp.MustCompile(`(?i)^(?:node \d+ hands over, and )?node (\d+) leads`)
+	electionPattern = regexp.MustCompile(`(?i)^(?:node \d+ hands over, and )?node \d+ (?:leads|became the leader)`)
 	countedPattern  = regexp.MustCompile(`only counts .*?(\d+) elections?\b`)
 )
 
@@ -200,7 +200,7 @@ func (v *accountView) checkNothingIsMissing() string {
 		}
 		isChange := previous != nil && previous.life.id != r.life.id
 		if isChange && v.leavesEvidence(r) && v.leavesEvidence(previous) &&
-			!hasLine(r.interval, r.life.id, " leads") {
+			!hasLine(r.interval, r.life.id, " leads") && !hasLine(r.interval, r.life.id, " became") {
 			return fmt.Sprintf("the account omits that node %d leads from %v on", r.life.id, r.from)
 		}
 		previous = r

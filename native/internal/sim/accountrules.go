@@ -261,6 +261,8 @@ func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {
 
 func (c claim) isLeading() bool { return c.leadsDuring(c.nodes[0][0], c.around(c.at)) }
 
+func (c claim) wasElected() bool { return c.leadsDuring(c.nodes[0][0], interval{0, c.at + c.slack}) }
+
 func (c claim) isElected() bool {
 	// The first message of a leader without a recording dates its election only roughly.
 	isRecordedNow := func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }

@@ -244,7 +244,8 @@ func (h *History) leaderFacts() (all []*fact) {
 		}
 
 		if !t.isDated {
-			clause += " by this time"
+			// The message that shows it may be stale, so the node need not lead any more.
+			clause = "{nodes} became the leader at this time or earlier"
 		} else if length := outage.textAtElection(); hadOutage && length != "" {
 			clause += ", after " + length + " without a working leader"
 		}

@@ -134,7 +134,9 @@ func (h *History) lacksHeartbeats(n *node, gap span) bool {
 	// Even a node that leaves out events does not miss all messages of a peer for this long.
 	const certainPatiences = 3
 
-	if gap.length() <= h.patience || !n.watched.includes(span{gap.from, gap.from + h.patience}) {
+	watched, _ := n.watched.around(gap.from)
+	gap.to = min(gap.to, watched.to)
+	if gap.length() <= h.patience {
 		return false
 	}
 	if gap.length() > certainPatiences*h.patience {
