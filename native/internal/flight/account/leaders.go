@@ -96,10 +96,15 @@ func (h *History) beginsWhenFirstSeen(t *term) bool {
 		return true
 	}
 
-	// A promise can come long after the election, unless the leader needed that of a recorded node.
+	// A promise can come long after the election. It dates only the first one of a new cluster, in
+	// which the leader needed the promise of a recorded node.
+	hasOlderData := slices.ContainsFunc(h.nodes, func(n *node) bool {
+		return n.processes[0].beginning != beganEmpty
+	})
 	c := h.configAt(t.promisedAt)
 	isNeeded := h.countUncovered(c.voters, t.promisedAt) < c.smallest
-	return isNeeded && t.from-t.promisedAt < maxElectionTime
+	isFirst := len(h.terms) == 0 && !hasOlderData
+	return isFirst && isNeeded && t.from-t.promisedAt < maxElectionTime
 }
 
 // addOwnTerms adds the terms in which a process has led.
