@@ -53,7 +53,7 @@ func TestDefragFreesTheMemoryOfDeletedValuesBesideReaders(t *testing.T) {
 		put(string(pair.Key), "overwritten")
 	}
 
-	// The snapshot is under way, but its reader waits for a while, which keeps the old values in use.
+	// The snapshot is in progress, but its reader waits for a while, which keeps the old values in use.
 	snapshot, err := c.client(1).Snapshot(ctx)
 	require.NoError(t, err)
 	defer snapshot.Close()

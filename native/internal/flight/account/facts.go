@@ -244,7 +244,7 @@ func (h *History) leaderFacts() (all []*fact) {
 		}
 
 		if !t.isDated {
-			// The message that shows it may be stale, so the node need not lead any more.
+			// The evidence may be a stale message, so the node may have lost the leadership since.
 			clause = "{nodes} became the leader at this time or earlier"
 		} else if length := outage.textAtElection(); hadOutage && length != "" {
 			clause += ", after " + length + " without a working leader"

@@ -147,7 +147,7 @@ func (h *History) lacksHeartbeats(n *node, gap span) bool {
 	})
 }
 
-// areInContact reports whether nothing shows that one of two nodes misses the other.
+// areInContact reports whether two nodes hear each other, as far as the recordings show.
 func (h *History) areInContact(a, b uint8, at Time) bool {
 	return !h.byLink[link{a, b}].contains(at) && !h.byLink[link{b, a}].contains(at)
 }
