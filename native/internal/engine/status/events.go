@@ -23,6 +23,9 @@ const (
 	quietPeriodsToSampleMore = 50
 	maxSampleStride          = 1 << 20
 	maxUnsyncedEvents        = 256 // limits the accept events that wait for a sync
+	// maxHiddenBeats is the number of heartbeat intervals for which sampling may hide all messages
+	// from a peer. A follower sends a heartbeat in every second interval.
+	maxHiddenBeats = 3
 )
 
 // Events emits the node's activity as JSON lines in the format of package trace. By default, a
@@ -46,8 +49,10 @@ type Events struct {
 	// acceptedEndByPeer holds, for each peer, the end of the slot range in the last Accepted
 	// message exchanged with that peer.
 	acceptedEndByPeer [paxos.MaxNodes]paxos.Slot
-	isLeader          bool
-	lastTurnMicros    int64 // the wall-clock time of the previous iteration of the event loop
+	// lastShownByPeer holds, for each peer, the time of the last event for a message from it.
+	lastShownByPeer [paxos.MaxNodes]paxos.Time
+	isLeader        bool
+	lastTurnMicros  int64 // the wall-clock time of the previous iteration of the event loop
 
 	lastBallot     paxos.Ballot // a cache, since nearly all events have the same ballot
 	lastBallotText string
@@ -261,6 +266,14 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	default:
 		shown = ev.takeRateLimitToken()
 	}
+	if kind == trace.Deliver {
+		// A congested link can carry commands but no heartbeats. If the sample missed all of those
+		// commands, the recording would show a network cut.
+		shown = shown || ev.isPeerHidden(m.From)
+		if shown {
+			ev.lastShownByPeer[m.From] = ev.loopTurn.Now
+		}
+	}
 	if !shown {
 		return
 	}
@@ -290,6 +303,12 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	}
 
 	ev.emitJSONLine()
+}
+
+// isPeerHidden reports whether it is too long since the last event for a message from a peer.
+func (ev *Events) isPeerHidden(peer paxos.NodeID) bool {
+	hiddenFor := time.Duration(ev.loopTurn.Now - ev.lastShownByPeer[peer])
+	return hiddenFor > maxHiddenBeats*ev.cfg.Beat && !ev.disabled()
 }
 
 // Write queues the promise or accept events of a record. They are emitted when the record is

@@ -1,7 +1,9 @@
 package status
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -58,6 +60,29 @@ func TestElectionEventsAreExemptFromTheTraceRateLimit(t *testing.T) {
 	v.Note("installs a snapshot")
 	require.Regexp(t, `^.*prepare.*\n.*promise.*\n.*nack.*\n.*promise.*\n.*configure.*\n.*installs`,
 		string(v.flightRecorder.eventLines))
+}
+
+func TestSamplingDoesNotHideAPeerThatSendsNoHeartbeats(t *testing.T) {
+	turn := new(base.Turn)
+	v := NewEvents(&base.Config{Beat: 100 * time.Millisecond}, turn)
+	v.flightRecorder = new(Flight)
+	v.sampleStride = maxSampleStride
+	deliver := func(from paxos.NodeID, kind paxos.Kind) {
+		v.Message(trace.Deliver, 1, &paxos.Message{Kind: kind, From: from, Round: 1})
+	}
+
+	for step := range 200 {
+		turn.Now += paxos.Time(10 * time.Millisecond)
+		deliver(1, paxos.ReadOK)
+		deliver(2, paxos.ReadOK)
+		if step%20 == 0 {
+			deliver(2, paxos.Beat)
+		}
+	}
+
+	lines := string(v.flightRecorder.eventLines)
+	require.Equal(t, 6, strings.Count(lines, `"from":"1"`))
+	require.Equal(t, 10, strings.Count(lines, `"from":"2"`), "its heartbeats are enough")
 }
 
 func TestRecordingBufferIsBoundedOnASlowDisk(t *testing.T) {
