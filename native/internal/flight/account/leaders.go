@@ -9,8 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
-// maxElectionTime is the longest time from a heartbeat of a candidate to its first one as the leader
-// for which the latter still dates the election.
+// maxElectionTime is the longest time from a promise or a hand-over to the term that it explains.
 const maxElectionTime = events.Second
 
 // A term is the time in which a node leads with one ballot.
@@ -92,7 +91,8 @@ func (h *History) findTerms() {
 
 // beginsWhenFirstSeen reports whether a term cannot be much older than its first sign.
 func (h *History) beginsWhenFirstSeen(t *term) bool {
-	if t.from-t.notYetAt < maxElectionTime {
+	// The election lies between the node's last heartbeat as a candidate and its first as the leader.
+	if t.from-t.notYetAt < minPatience {
 		return true
 	}
 
@@ -103,7 +103,7 @@ func (h *History) beginsWhenFirstSeen(t *term) bool {
 	})
 	c := h.configAt(t.promisedAt)
 	isNeeded := h.countUncovered(c.voters, t.promisedAt) < c.smallest
-	isFirst := len(h.terms) == 0 && !hasOlderData
+	isFirst := len(h.terms) == 0 && !hasOlderData && h.beginsWithFirstConfig()
 	return isFirst && isNeeded && t.from-t.promisedAt < maxElectionTime
 }
 
@@ -123,6 +123,9 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 			current = all.see(e.Ballot, e.At)
 		case isOwn && e.Kind == trace.Accept && p.lastSend == nil:
 			current = all.see(e.Ballot, e.At) // a single node sends no heartbeats
+		case e.Kind == trace.Send && e.IsBeat && current != nil && !p.stepsDownAt(e.At):
+			// It leads no more, but a stalled disk has made the recorder drop the end of the term.
+			current = nil
 		case e.Kind == trace.StepDown && current != nil:
 			current.to = e.At
 			current.stepsDown = true
@@ -139,6 +142,12 @@ func (n *node) addOwnTerms(all termsByBallot, p *process) {
 		current.to = max(current.to, p.last)
 		current.process = p
 	}
+}
+
+func (p *process) stepsDownAt(at Time) bool {
+	return slices.ContainsFunc(p.eventsDuring(span{at, at + 1}), func(e events.Event) bool {
+		return e.Kind == trace.StepDown
+	})
 }
 
 // successorOf returns the node to which a leader hands over as it steps down, or 0. Such a leader
@@ -230,6 +239,8 @@ func (h *History) leaderAt(at Time) uint8 {
 		return 0
 	case at <= t.to:
 		return t.leader()
+	case h.startsDuring(t.leader(), span{t.to - 1, at}):
+		return 0 // a new process never inherits the leadership
 	case !t.stepsDown && t.process == nil && at < t.to+minPatience:
 		return t.leader() // its last message need not be a heartbeat
 	}

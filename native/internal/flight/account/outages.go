@@ -54,17 +54,27 @@ func (h *History) extend(all []outage, s span, bad, previous, now service) []out
 	switch {
 	case now >= bad && previous >= bad:
 		all[last].to = s.to
-		all[last].mayBeShorter = all[last].mayBeShorter || h.hasUnwitnessedEnd(s.from)
+		all[last].mayBeShorter = all[last].mayBeShorter || h.mayHaveLostEvents(s.from)
 	case now >= bad:
 		all = append(all, outage{
 			span:         s,
 			mayBeLonger:  previous == unknownService,
-			mayBeShorter: h.hasUnwitnessedEnd(s.from),
+			mayBeShorter: h.mayHaveLostEvents(s.from),
 		})
 	case now == unknownService && previous >= bad:
 		all[last].mayBeLonger = true
 	}
 	return all
+}
+
+// mayHaveLostEvents reports whether a process ends at about the given time, and the events that it has
+// not written could show that the cluster was working.
+func (h *History) mayHaveLostEvents(at Time) bool {
+	return h.hasUnwitnessedEnd(at) || slices.ContainsFunc(h.silences, func(s silence) bool {
+		// Its peers have heard it after its last event, so it may have heard them again too.
+		p := h.node(s.receiver).processAt(at - 1)
+		return p != nil && p.endsAt == at && p.last < at && s.contains(p.last)
+	})
 }
 
 // hasUnwitnessedEnd reports whether a busy process ends at about the given time, and only its own
@@ -168,6 +178,9 @@ func (h *History) contactsOf(id uint8, c *config, at Time) (count int) {
 // isFounding reports whether the nodes are still forming a new cluster at the given time.
 func (h *History) isFounding(at Time) bool {
 	if len(h.terms) > 0 && (at > h.terms[0].from || !h.terms[0].isDated) {
+		return false
+	}
+	if !h.beginsWithFirstConfig() {
 		return false
 	}
 	for _, n := range h.nodes {

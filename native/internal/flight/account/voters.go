@@ -11,6 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
+// firstEra is the number of the configuration with which a cluster is created.
+const firstEra = 1
+
 // A config is a set of voters, from the time at which a recording first shows it.
 type config struct {
 	from   Time
@@ -21,6 +24,7 @@ type config struct {
 	accept, smallest int
 
 	isChange  bool // it has replaced another at that time, rather than being first seen then
+	isLate    bool // a node has learned it while catching up, so it may be no older than that
 	isGuessed bool // no recording names the voters
 }
 
@@ -46,8 +50,14 @@ func (h *History) findConfigs() {
 	}
 
 	// Without a recorded change, the first known voters have been the voters all along.
-	if len(h.configs) == 0 || h.configs[0].isChange {
+	switch {
+	case len(h.configs) == 0 || h.configs[0].isChange:
 		h.configs = slices.Insert(h.configs, 0, h.guessConfig())
+	case h.configs[0].isLate:
+		// The recorded nodes may have had no vote yet, and any other node may have been the only voter.
+		unknown := h.guessConfig()
+		unknown.smallest = 1
+		h.configs = slices.Insert(h.configs, 0, unknown)
 	}
 	h.configs[0].from = 0
 }
@@ -71,6 +81,7 @@ func (n *node) configsSeenBy(p *process) (seen []config) {
 			c.era = int64(e.Ballot)
 			c.isChange = isCurrent && !isRepeated
 			if !isCurrent {
+				c.isLate = c.era > firstEra && (p.beginning == beganEmpty || len(seen) > 0)
 				seen = seen[:0]
 			}
 			seen = append(seen, c)
@@ -117,6 +128,13 @@ func (h *History) guessConfig() config {
 		smallest:  len(known)/2 + 1,
 		isGuessed: true,
 	}
+}
+
+// beginsWithFirstConfig reports whether the recordings may begin before any change of membership.
+func (h *History) beginsWithFirstConfig() bool {
+	return !slices.ContainsFunc(h.configs[:min(len(h.configs), 2)], func(c config) bool {
+		return c.isLate && h.configs[0].isGuessed
+	})
 }
 
 func (h *History) configAt(at Time) *config {

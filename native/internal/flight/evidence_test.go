@@ -1,0 +1,90 @@
+package flight
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// These tests check that an account claims nothing about the time that the recordings leave out.
+
+func (c *scriptedCluster) accountText(nodes ...int) string {
+	return strings.Join(c.account(0, nodes...), "\n")
+}
+
+// withoutRecording runs a step, and then discards what it has added to a node's recording.
+func (c *scriptedCluster) withoutRecording(node int, step func()) {
+	kept := slices.Clone(c.recordings[node].Events)
+	step()
+	c.recordings[node].Events = kept
+}
+
+func TestTermEndsAlthoughTheRecorderDroppedItsEnd(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.withoutRecording(1, func() {
+		c.run(time.Second)
+		c.leader = 0
+		c.run(time.Second)
+	})
+	c.run(2 * time.Second)
+	c.note(1, "stops")
+	c.silent[1] = true
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(), "Node 1 shuts down.")
+}
+
+func TestRestartedNodeIsNotCalledTheLeader(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.withoutRecording(2, func() {
+		c.elect(2)
+		c.run(100 * time.Millisecond)
+	})
+	c.now = c.now.Add(50 * time.Millisecond)
+	c.restart(2)
+	c.run(200 * time.Millisecond)
+	c.note(2, "stops")
+	c.silent[2] = true
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(), "Node 2 shuts down.")
+}
+
+func TestJoiningNodeKnowsNothingOfTheEarlierVoters(t *testing.T) {
+	c := newScriptedCluster()
+	c.silent[2] = true
+	c.leader = 0
+	c.note(3, "starts")
+	c.run(2 * time.Second)
+	c.isolate(3, true)
+	c.run(3 * time.Second)
+	c.isolate(3, false)
+	c.configure(3, 4, "1 3", "")
+	c.leader = 1
+	c.record(3, "promise", "%s", c.ballot())
+	c.run(5 * time.Second)
+
+	text := c.accountText(3)
+	require.Contains(t, text, "Node 3 starts without any data, as on a new disk.")
+	require.NotContains(t, text, "no quorum")
+	require.NotContains(t, text, "without a working leader")
+}
+
+func TestOutageMayEndInTheUnwrittenEventsOfAKilledLeader(t *testing.T) {
+	c := newScriptedCluster()
+	c.configure(1, 1, "1 2 3", ", as before")
+	c.run(10 * time.Second)
+	c.cut[2][1] = true
+	c.cut[3][1] = true
+	c.run(3 * time.Second)
+	c.withoutRecording(1, func() { c.run(300 * time.Millisecond) })
+	c.silent[1] = true
+	c.recordings[1].Dead = true
+	c.run(time.Second)
+	c.elect(3)
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(), "Node 3 leads, after up to 4.3 s without a working leader.")
+}
