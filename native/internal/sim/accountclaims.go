@@ -21,6 +21,7 @@ import (
 type claim struct {
 	accountView // a copy, so that a rule can allow more slack
 
+	line      account.Line
 	at        time.Duration
 	text      string
 	nodes     [][]paxos.NodeID
@@ -35,11 +36,12 @@ var (
 	nodesPattern     = regexp.MustCompile(`\bnodes \d+(?:, \d+)* and \d+|\bnode \d+`)
 	durationPattern  = regexp.MustCompile(`less than 0\.1 s|\d+\.\d s|\d+ min \d+ s|\d+ h \d+ min`)
 	clockPattern     = regexp.MustCompile(`(?:[a-z]{3} \d+ )?(\d\d:\d\d:\d\d\.\d)`)
+	timeOfDayPattern = regexp.MustCompile(`\d\d:\d\d:\d\d`)
 	numberPattern    = regexp.MustCompile(`\d+`)
 )
 
 func (v *accountView) newClaim(line account.Line) claim {
-	c := claim{accountView: *v, at: v.timeOf(line.At)}
+	c := claim{accountView: *v, line: line, at: v.timeOf(line.At)}
 	text := strings.ToLower(quotationPattern.ReplaceAllString(line.Text, "q"))
 	text = leaderPattern.ReplaceAllString(text, "$1")
 
@@ -105,11 +107,13 @@ func claimsNothing(claim) bool { return true }
 
 // claimRules is applied in order, and each rule removes the clauses that it has matched.
 var claimRules = []claimRule{
-	rule(`^the trace covers [^.]*\.`, claimsNothing),
+	rule(`^the trace covers [^.]*\.( at its beginning,)?`, claim.coversPeriod),
+	rule(`the recordings also hold an earlier fault or change, at T, .*`, claim.hasEarlierLine),
 	rule(`^the recordings? of N (is|are) missing.*`, claim.lacksRecording),
 	rule(`the nodes' clocks disagree\. all times are by the clock of N, while`, claim.namesFirstClock),
 	rule(`that of N is D (ahead|behind)`, claim.isClockOff),
-	rule(`no recorded message connects N with N, so their clocks could not be compared`, claimsNothing),
+	rule(`no recorded message connects N with N, so their clocks could not be compared`,
+		claim.sharesNoMessage),
 
 	rule(`N starts? without any data(, as on (a new disk|new disks)|, as in a new cluster)?`,
 		forEach(claim.startsEmpty)),
@@ -144,7 +148,8 @@ var claimRules = []claimRule{
 	rule(`N leads`, claim.isLeading),
 	rule(`after (at least |up to |between D and )?D without a working leader`, claim.hadNoLeader),
 	rule(`there has been no working leader for (at least |up to )?D`, claim.hadNoLeader),
-	rule(`there is no working leader|the recordings show no working leader`, claimsNothing),
+	rule(`there is no working leader`, claim.hasNoLeader),
+	rule(`the recordings show no working leader`, claimsNothing),
 	rule(`the cluster has no quorum (for (at least |up to )?D|from here to the end of the trace)`,
 		claim.hasNoQuorum),
 	rule(`N (is|are) (down|silent)`, claim.wasSilent),

@@ -42,7 +42,7 @@ func (w *World) checkAccounts() *Failure {
 	random := newRandom(w.result.Seed)
 	for _, isComplete := range []bool{true, false} {
 		v := w.newAccountView(random, isComplete)
-		if problem := v.check(isComplete); problem != "" {
+		if problem := v.check(random, isComplete); problem != "" {
 			return &Failure{Name: "account", At: w.now, Detail: v.describe(problem)}
 		}
 	}
@@ -123,7 +123,7 @@ func (v *accountView) reconstruct() (*account.History, events.Clocks) {
 }
 
 // check returns the first problem of the view's account, or "".
-func (v *accountView) check(isComplete bool) string {
+func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	if len(v.nodes) == 0 {
 		return ""
 	}
@@ -137,7 +137,12 @@ func (v *accountView) check(isComplete bool) string {
 		}
 	}
 
-	for _, line := range v.lines {
+	// The account of only the last minutes has a heading that sums up the time before them.
+	first := v.lines[0].At
+	since := first + events.Time(random.Int64N(int64(history.End()-first)+1))
+	laterHeading := history.Account(since, account.MaxLines)[:1]
+
+	for _, line := range slices.Concat(v.lines, laterHeading) {
 		if problem := v.checkLine(line); problem != "" {
 			return fmt.Sprintf("%s: %s %s", problem, line.Clock, line.Text)
 		}
@@ -195,7 +200,7 @@ func (v *accountView) checkNothingIsMissing() string {
 
 	var previous *reign
 	for _, r := range v.reigns {
-		if previous != nil && r.ballot < previous.ballot {
+		if (previous != nil && r.ballot < previous.ballot) || v.mayLookLate(r) {
 			continue // it has won too late to matter
 		}
 		isChange := previous != nil && previous.life.id != r.life.id
@@ -221,22 +226,35 @@ func (v *accountView) checkNothingIsMissing() string {
 // leavesEvidence reports whether the recordings must show a reign. A leader can die before it has
 // written anything or has reached anybody, and its disk can be replaced.
 func (v *accountView) leavesEvidence(r *reign) bool {
-	written := interval{r.from, r.from + v.slack}
 	if r.to == r.from {
 		return false
 	}
-	isKept := v.isRecorded(r.life) && r.life.recordedFrom <= r.from
-	if isKept && !r.life.lostEvents && !r.life.isPausedDuring(written) {
-		return min(r.life.to, v.world.now) > written.to
+	if v.hasWritten(r) {
+		return true
 	}
 
 	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
-		late := interval{
-			from: max(r.from+2*v.slack, l.recordedFrom),
-			to:   min(r.to, l.to, v.world.now) - time.Second,
-		}
-		return v.isRecorded(l) && !l.lostEvents && len(l.pauses) == 0 &&
-			l.heardDuring(r.life.id, late)
+		late := v.written(l)
+		late.from = max(late.from, r.from+2*v.slack)
+		late.to = min(late.to, r.to-time.Second)
+		return len(l.pauses) == 0 && l.heardDuring(r.life.id, late)
+	})
+}
+
+// hasWritten reports whether the view must have the event with which a reign begins.
+func (v *accountView) hasWritten(r *reign) bool {
+	writing := interval{r.from, r.from + v.slack}
+	isKept := v.isRecorded(r.life) && r.life.recordedFrom <= r.from && !r.life.lostEvents
+	return isKept && !r.life.isPausedDuring(writing) && min(r.life.to, v.world.now) > writing.to
+}
+
+// mayLookLate reports whether a higher ballot wins so soon after a reign has begun that the
+// comparison of two wrong clocks cannot tell which came first.
+func (v *accountView) mayLookLate(r *reign) bool {
+	return slices.ContainsFunc(v.reigns, func(next *reign) bool {
+		uncertainty := v.world.Plan.LinkTime + v.longestDelay(interval{r.from, next.from})
+		return next.ballot > r.ballot && next.from-r.from < uncertainty &&
+			v.skew[next.life.id] != v.skew[r.life.id]
 	})
 }
 
@@ -245,6 +263,15 @@ func (v *accountView) describe(problem string) string {
 	fmt.Fprintf(&b, "%s\nThe account of nodes %v is:", problem, v.nodes)
 	for _, line := range v.lines {
 		fmt.Fprintf(&b, "\n%10.3f %s", v.timeOf(line.At).Seconds(), line.Text)
+	}
+
+	fmt.Fprintf(&b, "\nA time may be wrong by %v. The processes and the leaders were:", v.slack)
+	for _, l := range v.lives {
+		fmt.Fprintf(&b, "\n  node %d runs %v, recorded: %t, pauses: %v",
+			l.id, l.interval, v.isRecorded(l), l.pauses)
+	}
+	for _, r := range v.reigns {
+		fmt.Fprintf(&b, "\n  node %d leads %v with ballot %v", r.life.id, r.interval, r.ballot)
 	}
 	return b.String()
 }

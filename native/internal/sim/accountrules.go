@@ -17,6 +17,8 @@ const (
 	sharedLineTime = 500 * time.Millisecond
 	// unwrittenTime is how much of its recording a killed process can lose.
 	unwrittenTime = 500 * time.Millisecond
+	// maxHeartbeatGap is the longest gap between two heartbeats that may date an election.
+	maxHeartbeatGap = 500 * time.Millisecond
 )
 
 func (v *accountView) around(at time.Duration) interval {
@@ -33,19 +35,18 @@ func (v *accountView) anyLife(id paxos.NodeID, holds func(*processLife) bool) bo
 // message from a sender during an interval.
 func (v *accountView) heard(receiver, sender paxos.NodeID, during interval) bool {
 	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
-		// A killed process has not written its last events.
-		written := during
-		written.from = max(during.from, l.recordedFrom)
-		written.to = min(during.to, min(l.to, v.world.now)-time.Second)
-		isReceiver := receiver == 0 || l.id == receiver
-		return isReceiver && v.isRecorded(l) && !l.lostEvents && written.containsAny(l.activeAt[sender])
+		written := v.written(l)
+		written.from = max(written.from, during.from)
+		written.to = min(written.to, during.to)
+		return (receiver == 0 || l.id == receiver) && l.heardDuring(sender, written)
 	})
 }
 
 // everHeard is like heard, but also counts messages that may not have been recorded.
 func (v *accountView) everHeard(receiver, sender paxos.NodeID, during interval) bool {
 	return slices.ContainsFunc(v.lives, func(l *processLife) bool {
-		return (receiver == 0 || l.id == receiver) && l.heardDuring(sender, during)
+		hasHeard := during.containsAny(l.arrivedAt[sender]) || l.heardDuring(sender, during)
+		return (receiver == 0 || l.id == receiver) && hasHeard
 	})
 }
 
@@ -77,6 +78,56 @@ func (c claim) isRunning(id paxos.NodeID) bool {
 func (c claim) allPairs(holds func(a, b paxos.NodeID) bool) bool {
 	return all(c.nodes[0], func(a paxos.NodeID) bool {
 		return all(c.nodes[1], func(b paxos.NodeID) bool { return holds(a, b) })
+	})
+}
+
+// written returns the time for which the view must have the events of a process. A killed process
+// has not written its last events.
+func (v *accountView) written(l *processLife) interval {
+	if !v.isRecorded(l) || l.lostEvents {
+		return interval{foreverDuration, 0}
+	}
+	return interval{l.recordedFrom, min(l.to, v.world.now) - time.Second}
+}
+
+// coversPeriod checks the times of day in the heading. A recording must have begun by the first one,
+// and the period must include the time at which each process wrote its first events.
+func (c claim) coversPeriod() bool {
+	last := c.lines[len(c.lines)-1]
+	var want []string
+	for _, at := range []account.Time{c.line.At, last.At} {
+		want = append(want, time.UnixMicro(int64(at)).UTC().Format(time.TimeOnly))
+	}
+
+	hasBegun := slices.ContainsFunc(c.lives, func(l *processLife) bool {
+		return c.isRecorded(l) && l.recordedFrom <= c.at+c.slack
+	})
+	isIncluded := all(c.lives, func(l *processLife) bool {
+		w := c.written(l)
+		return w.from > w.to || c.timeOf(last.At)+c.slack >= w.from
+	})
+	return hasBegun && isIncluded && c.timeOf(last.At) <= c.world.now+c.slack &&
+		slices.Equal(want, timeOfDayPattern.FindAllString(c.text, -1))
+}
+
+// hasEarlierLine checks that the account of all recordings has a line at the time that is named.
+func (c claim) hasEarlierLine() bool {
+	const precision = 100 * time.Millisecond
+	const day = 24 * time.Hour
+	named := c.at - (day-c.times[0])%day
+	return slices.ContainsFunc(c.lines, func(line account.Line) bool {
+		return line.Clock != "" && (c.timeOf(line.At)-named).Abs() <= precision
+	})
+}
+
+// sharesNoMessage checks that no two of the nodes were in contact for long while both were recorded.
+func (c claim) sharesNoMessage() bool {
+	return c.allPairs(func(a, b paxos.NodeID) bool {
+		return !c.anyLife(a, func(sender *processLife) bool {
+			sending := c.written(sender)
+			sending.from += time.Second + c.longestDelay(sending)
+			return c.heard(b, a, sending)
+		})
 	})
 }
 
@@ -175,8 +226,15 @@ func (c claim) fallsSilent() bool {
 	})
 }
 
+// wasSilent allows for a slow link, which can still carry the messages of a paused or dead node.
 func (c claim) wasSilent() bool {
-	return all(c.nodes[0], func(id paxos.NodeID) bool { return c.isSilent(0, id) })
+	return all(c.nodes[0], func(id paxos.NodeID) bool {
+		isActive := c.anyLife(id, func(l *processLife) bool {
+			now := interval{c.at, c.at}
+			return l.overlaps(now) && !l.isPausedDuring(now)
+		})
+		return !isActive || c.isSilent(0, id)
+	})
 }
 
 // isHeardAgain allows for a busy receiver, which may leave the first messages out of its sample.
@@ -247,13 +305,13 @@ func (c claim) hasKeptLeader() bool {
 	first := slices.IndexFunc(c.lines, func(line account.Line) bool { return line.BeginsIncident })
 	from := c.timeOf(c.lines[first].At)
 	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
-		return r.from <= from+c.slack && r.to >= c.at-c.slack-c.longestDelay
+		return r.from <= from+c.slack && r.to >= c.at-c.slack-c.longestDelay(c.around(c.at))
 	})
 }
 
 func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {
 	// On a slow link, a leader is still heard after it has stepped down.
-	during.from -= v.longestDelay
+	during.from -= v.longestDelay(during)
 	return slices.ContainsFunc(v.reigns, func(r *reign) bool {
 		return r.life.id == id && r.overlaps(during)
 	})
@@ -264,15 +322,19 @@ func (c claim) isLeading() bool { return c.leadsDuring(c.nodes[0][0], c.around(c
 func (c claim) wasElected() bool { return c.leadsDuring(c.nodes[0][0], interval{0, c.at + c.slack}) }
 
 func (c claim) isElected() bool {
-	// The first message of a leader without a recording dates its election only roughly.
-	isRecordedNow := func(l *processLife) bool { return c.isRecorded(l) && l.overlaps(c.around(c.at)) }
-	if !c.anyLife(c.nodes[0][0], isRecordedNow) {
-		c.slack += time.Second
-	}
-	c.slack += c.longestDelay // the leader may have died before it wrote its own event
 	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
-		return r.life.id == c.nodes[0][0] && c.isNow(r.from)
+		seen := interval{r.from, r.from + c.lateness(r)}
+		return r.life.id == c.nodes[0][0] && seen.overlaps(c.around(c.at))
 	})
+}
+
+// lateness returns by how much a claim may date an election too late. Without the leader's own event,
+// the account has only the first heartbeat that reaches a peer.
+func (c claim) lateness(r *reign) time.Duration {
+	if c.hasWritten(r) {
+		return 0
+	}
+	return maxHeartbeatGap + c.longestDelay(c.around(c.at))
 }
 
 func (c claim) handsOver() bool {
@@ -294,8 +356,15 @@ func (c claim) isOutage(i interval) bool {
 // hadNoLeader also checks that an outage is not too short: some leader must have run before it.
 func (c claim) hadNoLeader() bool {
 	shortest := interval{c.at - c.durations[0], c.at}
+	for _, r := range c.reigns {
+		endsOutage := strings.HasPrefix(c.text, "after") && r.life.id == c.subject[0]
+		if endsOutage && r.from < shortest.to && c.at-r.from < c.lateness(r) {
+			shortest.to = r.from
+		}
+	}
+
 	began := c.at - c.durations[strings.Count(c.text, "D")-1] // at the earliest
-	before := interval{began - 2*c.slack - c.longestDelay, began + c.slack}
+	before := interval{began - 2*c.slack - c.longestDelay(c.around(began)), began + c.slack}
 	wasLed := slices.ContainsFunc(c.reigns, func(r *reign) bool {
 		isFrozen := slices.ContainsFunc(r.life.pauses, func(p interval) bool {
 			return p.from < before.from && p.to > before.to
@@ -303,6 +372,15 @@ func (c claim) hadNoLeader() bool {
 		return r.overlaps(before) && !isFrozen
 	})
 	return c.isOutage(shortest) && (wasLed || strings.Contains(c.text, "at least"))
+}
+
+// hasNoLeader checks that no leader has chosen a slot just now, and then gone on leading.
+func (c claim) hasNoLeader() bool {
+	goesOn := slices.ContainsFunc(c.reigns, func(r *reign) bool {
+		later := interval{c.at - c.slack, c.at + c.slack}
+		return r.from < later.from && r.to > later.to && !r.life.isPausedDuring(later)
+	})
+	return !goesOn || !c.madeProgressWithin(interval{c.at - c.slack/2, c.at - c.slack/4})
 }
 
 func (c claim) hasNoQuorum() bool {

@@ -3,11 +3,13 @@ package sim
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -18,15 +20,24 @@ type groundTruth struct {
 	reigns []*reign
 
 	proposedAt []time.Duration // when each slot first got a vote, from slot 1 on
-	chosenAt   []time.Duration // when any node first knew it to be chosen
+	// chosenAt holds when a leader first knew each slot to be chosen. A follower can know earlier, but
+	// no client is served while the leader does not hear it.
+	chosenAt []time.Duration
 
-	longestDelay time.Duration // that a fault has added to any message
+	slowMessages []interval // from the sending to the arrival of each message that a fault has delayed
 }
 
 // An interval is a span of virtual time.
 type interval struct{ from, to time.Duration }
 
 func (i interval) overlaps(other interval) bool { return i.from <= other.to && other.from <= i.to }
+
+func (i interval) String() string {
+	if i.to == foreverDuration {
+		return fmt.Sprintf("from %.3f on", i.from.Seconds())
+	}
+	return fmt.Sprintf("from %.3f to %.3f", i.from.Seconds(), i.to.Seconds())
+}
 
 // A processLife is the history of one process.
 type processLife struct {
@@ -39,13 +50,13 @@ type processLife struct {
 	lostEvents   bool          // it died while its disk was stalled
 	stalledUntil time.Duration // the end of the last disk job that waited for a stall
 	pauses       []interval
-	heardAt      [paxos.MaxNodes][]time.Duration
-	// activeAt omits requests for entries, which are all that a node sends while it repairs its
-	// log. A sample can miss every one of them, and such a node may well be called silent.
-	activeAt [paxos.MaxNodes][]time.Duration
-	configs  []learnedConfig
-	leaders  []followedLeader
-	reign    *reign // nil unless it leads
+	// arrivedAt holds the times of the Paxos messages from each peer. heardAt omits those that the
+	// node has not passed to its replica, as during its start.
+	arrivedAt, heardAt [paxos.MaxNodes][]time.Duration
+
+	configs []learnedConfig
+	leaders []followedLeader
+	reign   *reign // nil unless it leads
 
 	flightEvents []byte        // as written by its end
 	flightInputs []byte        // only in an idle run
@@ -159,10 +170,29 @@ func (g *groundTruth) noteMessage(p *Process, m *paxos.Message) {
 		return
 	}
 	p.life.heardAt[m.From] = append(p.life.heardAt[m.From], p.world.now)
-	if m.Kind != paxos.Fetch {
-		p.life.activeAt[m.From] = append(p.life.activeAt[m.From], p.world.now)
+}
+
+// noteArrival notes a frame that has spent the given interval in the network. A paused process reads
+// it later than that.
+func (g *groundTruth) noteArrival(p *Process, from paxos.NodeID, data []byte, transit interval) {
+	if g == nil || frame.Kind(data[0]) != frame.Message {
+		return
 	}
-	g.longestDelay = max(g.longestDelay, p.world.addedDelay(m.From, p.ID()))
+	p.life.arrivedAt[from] = append(p.life.arrivedAt[from], p.world.now)
+	if transit.to-transit.from > p.world.Plan.LinkTime {
+		g.slowMessages = append(g.slowMessages, transit)
+	}
+}
+
+// longestDelay returns how long the slowest message took that was in flight during an interval, or 0
+// if none was slower than usual.
+func (g *groundTruth) longestDelay(during interval) (longest time.Duration) {
+	for _, transit := range g.slowMessages {
+		if transit.overlaps(during) {
+			longest = max(longest, transit.to-transit.from)
+		}
+	}
+	return longest
 }
 
 // campaignNowFlag is the flag in a heartbeat's Round with which a leader hands over.
@@ -201,7 +231,9 @@ func (g *groundTruth) noteOutput(p *Process, r *paxos.Replica, out *paxos.Output
 			g.proposedAt = padWith(g.proposedAt, int(w.Span.Hi)-1, now)
 		}
 	}
-	g.chosenAt = padWith(g.chosenAt, int(r.Prefix()), now)
+	if r.Role() == paxos.Leader {
+		g.chosenAt = padWith(g.chosenAt, int(r.Prefix()), now)
+	}
 }
 
 func (g *groundTruth) noteHandOver(life *processLife, m *paxos.Message, now time.Duration) {

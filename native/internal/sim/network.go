@@ -207,11 +207,13 @@ func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 	c.sentBytes += uint64(size)
 	w.queueAtUplink(from, c.id, size)
 	s.lastArrivalAt[lane] = max(s.lastArrivalAt[lane], leaves+w.messageDelay(from, c.id))
-	w.schedule(s.listener.process, s.lastArrivalAt[lane]-w.now, func() {
+	transit := interval{w.now, s.lastArrivalAt[lane]}
+	w.schedule(s.listener.process, transit.to-w.now, func() {
 		if !s.delivers() {
 			return
 		}
 		for _, m := range messages {
+			w.truth.noteArrival(s.listener.process, from, m, transit)
 			s.listener.cfg.Receive(uint8(from), s.localHello.Life, m)
 		}
 		s.listener.cfg.OnFrame(purpose)
