@@ -88,3 +88,27 @@ func TestOutageMayEndInTheUnwrittenEventsOfAKilledLeader(t *testing.T) {
 	c.run(3 * time.Second)
 	require.Contains(t, c.accountText(), "Node 3 leads, after up to 4.3 s without a working leader.")
 }
+
+func TestKilledNodeThatHadSteppedDownIsNotCalledTheLeader(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.leader = 0
+	c.withoutRecording(1, func() { c.run(400 * time.Millisecond) })
+	c.silent[1] = true
+	c.recordings[1].Dead = true
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(), "Node 1 falls silent without recording a shutdown")
+}
+
+func TestLateMessageOfAnEarlierProcessIsNotAnotherRestart(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	lateID := 2<<28 | (c.sends[2] + 1)
+	c.restart(2)
+	c.run(time.Second)
+	c.now = c.now.Add(50 * time.Millisecond)
+	c.record(3, "deliver", `,"id":%d,"from":"2","to":"3","message":"beat"`, lateID)
+	c.now = c.now.Add(10 * time.Millisecond)
+	c.note(3, "installs a snapshot")
+	require.Equal(t, 1, strings.Count(c.accountText(), "as if killed"))
+}

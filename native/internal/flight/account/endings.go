@@ -47,7 +47,9 @@ func (h *History) explainEndings() {
 // next.
 func (h *History) explainEnding(n *node, p *process, next Time) {
 	// The recording may be an old copy, and the node may have run again since.
-	isFromAnother := func(e *events.Event) bool { return isSendUnrecorded(e) && !p.mayHaveSent(e) }
+	isFromAnother := func(e *events.Event) bool {
+		return isSendUnrecorded(e) && !p.mayHaveSent(e) && !n.isFromEarlierProcess(e, p)
+	}
 	back := min(next, h.firstHeard(n.Node, span{p.last, next}, isFromAnother))
 
 	p.endsAt = p.last
@@ -58,7 +60,7 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	}
 
 	latest := p.latestEnd()
-	p.endsAt = h.lastSignOfLife(n, span{p.last, back})
+	p.endsAt = h.lastSignOfLife(n, p, back)
 	hasOutlivedRecording := p.endsAt > latest+maxUnwritten || (p.lastSend == nil && back < next)
 	if hasOutlivedRecording {
 		return
@@ -128,6 +130,16 @@ func (p *process) mayHaveSent(e *events.Event) bool {
 	return isIdle || (e.ID-p.lastSend.ID+maxUnrecorded)%numbers < 2*maxUnrecorded
 }
 
+// isFromEarlierProcess reports whether a message is probably from a predecessor of a process. A slow
+// link can deliver it long after a restart.
+func (n *node) isFromEarlierProcess(e *events.Event, p *process) bool {
+	if p.mayHaveSent(e) {
+		return false
+	}
+	earlier := n.processes[:slices.Index(n.processes, p)]
+	return slices.ContainsFunc(earlier, func(old *process) bool { return old.mayHaveSent(e) })
+}
+
 func isSendUnrecorded(e *events.Event) bool { return e.Delay == 0 }
 
 func anyMessage(*events.Event) bool { return true }
@@ -156,19 +168,19 @@ func (h *History) lastHeard(peer uint8, before Time) (last Time) {
 	return last
 }
 
-// lastSignOfLife returns the last time in a span at which a process is known to have sent a
-// message, or the start of the span. The process's own recording has nothing in that span.
-func (h *History) lastSignOfLife(n *node, s span) Time {
-	alive := s.from
+// lastSignOfLife returns the last time at which a process is known to have run, from its own
+// recording or from a message. Another process of the node is running at the time next.
+func (h *History) lastSignOfLife(n *node, p *process, next Time) Time {
+	alive := p.last
 	for _, observer := range h.nodes {
 		// The last message that both ends have recorded shows how slow the link was.
 		var delay Time
-		for _, e := range observer.deliveriesDuring(n.Node, span{s.from - maxUnwritten, s.to}) {
+		for _, e := range observer.deliveriesDuring(n.Node, span{p.last - maxUnwritten, next}) {
 			if !isSendUnrecorded(e) {
 				delay = Time(e.Delay-1) * events.Millisecond
 				continue
 			}
-			if !observer.mayHaveWaited(e) {
+			if !observer.mayHaveWaited(e) && !n.isFromEarlierProcess(e, p) {
 				alive = max(alive, e.At-delay)
 			}
 		}

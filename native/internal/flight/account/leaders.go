@@ -17,10 +17,12 @@ type term struct {
 	span
 	ballot    events.Ballot
 	isDated   bool  // it began at its from, rather than at some time before that
-	stepsDown bool  // the leader has recorded the end of the term
+	stepsDown bool  // the leader has recorded the end of the term, or its heartbeats show it
 	successor uint8 // the node that the leader has told to take over, or 0
 	// notYetAt is the last time before the term at which a heartbeat shows its node not to lead.
 	notYetAt Time
+	// noLongerAt is the last time at which a peer saw its heartbeats change to not leading, or 0.
+	noLongerAt Time
 	// promisedAt is when a recorded node first promised the ballot, or 0.
 	promisedAt Time
 	// process is the leader's, if its recording ends during the term.
@@ -28,6 +30,13 @@ type term struct {
 }
 
 func (t *term) leader() uint8 { return t.ballot.Owner() }
+
+// isSeenToEnd reports whether the leader's process has told a peer that it leads no more. A process
+// that is killed soon afterwards has not written its own event.
+func (t *term) isSeenToEnd() bool {
+	isSameProcess := t.process == nil || t.noLongerAt <= t.process.endsAt
+	return isSameProcess && t.to <= t.noLongerAt+1 && t.noLongerAt < t.to+minPatience
+}
 
 // termsByBallot collects the signs of each leader.
 type termsByBallot map[events.Ballot]*term
@@ -70,7 +79,9 @@ func (h *History) findTerms() {
 		if t.from == forever || (last >= 0 && t.ballot < h.terms[last].ballot) {
 			continue
 		}
-		if p := t.process; p != nil && p.endsAt-t.to < h.patience {
+		if t.isSeenToEnd() {
+			t.stepsDown = true
+		} else if p := t.process; p != nil && p.endsAt-t.to < h.patience {
 			t.to = max(t.to, p.endsBy)
 		}
 		if last >= 0 && h.terms[last].to > t.from {
@@ -196,14 +207,22 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 			}
 		}
 
-		if e.Kind == trace.Deliver && e.IsBeat && !isFromOwner {
-			peers[e.Peer].noteHeartbeat(e.At)
+		if e.Kind != trace.Deliver || !e.IsBeat {
+			continue
+		}
+		peer := &peers[e.Peer]
+		if isFromOwner {
+			peer.leading = all.of(e.Ballot)
+		} else {
+			peer.noteHeartbeat(e.At)
 		}
 	}
 }
 
 // A candidacy follows the heartbeats in which a peer does not claim to lead.
 type candidacy struct {
+	leading *term // the term that its last heartbeat has claimed instead, or nil
+
 	steadySince, lastAt Time
 	notLeadingAt        Time // the last such heartbeat that was certainly fresh
 }
@@ -211,6 +230,11 @@ type candidacy struct {
 // noteHeartbeat distrusts the first heartbeats after a gap, which may have been held up for long.
 func (c *candidacy) noteHeartbeat(at Time) {
 	const burst = 20 * events.Millisecond
+	if c.leading != nil {
+		c.leading.noLongerAt = max(c.leading.noLongerAt, at)
+		c.leading = nil
+	}
+
 	if at-c.lastAt > maxElectionTime {
 		c.steadySince = at
 	}
