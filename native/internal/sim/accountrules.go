@@ -230,8 +230,8 @@ func (c claim) fallsSilent() bool {
 func (c claim) wasSilent() bool {
 	return all(c.nodes[0], func(id paxos.NodeID) bool {
 		isActive := c.anyLife(id, func(l *processLife) bool {
-			now := interval{c.at, c.at}
-			return l.overlaps(now) && !l.isPausedDuring(now)
+			now := interval{c.at - c.slack, c.at + c.slack}
+			return l.from <= now.from && now.to <= l.to && !l.isPausedDuring(now)
 		})
 		return !isActive || c.isSilent(0, id)
 	})
