@@ -368,7 +368,7 @@ func TestEnginePackagesImportOnlyLowerLayers(t *testing.T) {
 // suite runs it. Otherwise it must call package testenv, so that CI never skips it silently.
 func TestNoTestSkipsSilently(t *testing.T) {
 	skip := regexp.MustCompile(`\b(t|b|f|tb)\.Skip(f|Now)?\(`)
-	mode := regexp.MustCompile(`Short\(\)|\brace(d|Enabled)?\b|SYNOD_PICTURES|--- SKIP`)
+	mode := regexp.MustCompile(`Short\(\)|\brace(d|Enabled)?\b|--- SKIP`)
 	for _, name := range sourceFiles(t, ".go") {
 		all := readLines(t, name)
 		for i, line := range all {

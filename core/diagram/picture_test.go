@@ -8,12 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This test writes the sample pictures to the directory named by SYNOD_PICTURES, for inspection.
-func TestSampleDiagramsAreWrittenForInspection(t *testing.T) {
+// If SYNOD_PICTURES names a directory, this test also writes the pictures there, for inspection.
+func TestSampleDiagramsAreWellFormedAndShowTheirTitles(t *testing.T) {
 	dir := os.Getenv("SYNOD_PICTURES")
-	if dir == "" {
-		t.Skip("SYNOD_PICTURES names no folder")
-	}
 	one, two := "One leader, no failures: the tables of the lecture", "Two proposers"
 	dead := "The leader answered and died, and nobody else knows"
 	for name, x := range map[string]struct {
@@ -35,6 +32,11 @@ func TestSampleDiagramsAreWrittenForInspection(t *testing.T) {
 			SVG{From: 100, Max: 60}},
 	} {
 		out := AppendSVG(nil, new(Diagram), x.s.Log, &x.opt, &x.svg)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name+".svg"), out, 0o644))
+		if dir != "" {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name+".svg"), out, 0o644))
+		}
+
+		_, text := parseSVG(t, out)
+		require.Contains(t, text, x.svg.Title, name)
 	}
 }
