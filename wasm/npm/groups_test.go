@@ -1,21 +1,41 @@
 package main
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
+// This runs the files of tests/replicated in one process, whose argument is the folder testdata.
 func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 	t.Parallel()
-	testdata, err := filepath.Abs("testdata")
+	dir := newProject(t)
+	here, err := filepath.Abs(".")
 	require.NoError(t, err)
-	runScript(t, newProject(t), "groups", testdata)
+	files, err := filepath.Glob("tests/replicated/*.ts")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+
+	var imports strings.Builder
+	for _, file := range files {
+		// That file needs the packages of earlier releases, so the next test runs it.
+		if filepath.Base(file) != "mixed.ts" {
+			fmt.Fprintf(&imports, "import %q;\n", "./"+file)
+		}
+	}
+	bundleTests(t, packageName, api.BuildOptions{
+		Stdin:   &api.StdinOptions{Contents: imports.String(), ResolveDir: here},
+		Outfile: filepath.Join(dir, "groups.js"),
+	})
+
+	run(t, dir, "node", "groups.js", filepath.Join(here, "testdata"))
 }
 
 func TestReplicasInteroperateWithThoseOfEarlierReleases(t *testing.T) {

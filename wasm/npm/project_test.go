@@ -77,9 +77,16 @@ func write(t testing.TB, dir, name, text string) {
 // the path from.
 func bundleScript(t testing.TB, dir, name, from string) {
 	t.Helper()
-	require.NoError(t, runEsbuild(api.BuildOptions{EntryPoints: []string{"tests/" + name + ".ts"},
-		Outdir: dir, Alias: map[string]string{packageName: from},
-		External: []string{from, "node:*", "synod-0.3"}}))
+	entry := "tests/" + name + ".ts"
+	bundleTests(t, from, api.BuildOptions{EntryPoints: []string{entry}, Outdir: dir})
+}
+
+// bundleTests bundles the input that options names, and imports the package from the path from.
+func bundleTests(t testing.TB, from string, options api.BuildOptions) {
+	t.Helper()
+	options.Alias = map[string]string{packageName: from}
+	options.External = []string{from, "node:*", "synod-0.3"}
+	require.NoError(t, runEsbuild(options))
 }
 
 // examples returns the code blocks of one kind from the package's manuals.
