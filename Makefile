@@ -47,6 +47,15 @@ go_files = $(call files_in,$(1),*.go)
 go_in = $(filter-out %_test.go,$(call go_files,$(1)))
 all_in = $(call files_in,$(1),*)
 
+roots := .ci core native playground wasm
+# This lists the folders of some files as the go command names them, apart from test data.
+folders_of = $(sort $(foreach folder,$(dir $(1)), \
+	$(if $(findstring /testdata/,$(folder)),,./$(folder:/=))))
+# This gives the patterns that match some folders and everything in them.
+within = $(1) $(addsuffix /%,$(1))
+# These folders hold Go modules other than the main one.
+modules = $(call folders_of,$(call files_in,$(roots),go.mod))
+
 core := go.mod go.sum $(call go_in,core) $(call files_in,core,*.synod)
 page := $(call all_in,playground/src playground/lessons) $(call go_in,playground/bundle) \
 	$(addprefix playground/,icon.png icon.svg index.html package.json panels.css style.css) \
@@ -323,45 +332,103 @@ differential: bin/synod
 
 ## etcd-modules: test the packages that use etcd's Go modules with version 3.7 of those
 etcd-modules: newer = $(shell awk '/etcd.api.v3/ { print $$2 }' native/bench/node/etcd.mod)
+# Only the command imports these, and it is always built with the versions in go.mod.
+etcd-modules: of_the_command := /native/(synod|internal/revert)
+etcd-modules: imports := {{.ImportPath}} {{.Deps}} {{.TestImports}} {{.XTestImports}}
+etcd-modules: users = $(shell go list -f '$(imports)' ./native/... | \
+	awk '/go.etcd.io.etcd/ { print $$1 }' | grep -vE '$(of_the_command)')
 etcd-modules:
 	mkdir -p bin && cp go.mod bin/etcd.mod && cp go.sum bin/etcd.sum
 	go get -modfile=bin/etcd.mod go.etcd.io/etcd/{api,client/pkg,client,pkg,server}/v3@$(newer)
-	go test -modfile=bin/etcd.mod -mod=mod -timeout 20m ./native/{etcd,pipeline,snapfile,web} \
-	  ./native/internal/rpc/...
+	go test -modfile=bin/etcd.mod -mod=mod -timeout 20m $(users)
 
 ## soak: run the long tests: `make mutants mutants-sim` and the targets below (needs 4 GB)
 soak: mutants mutants-sim soak-tests soak-clients soak-faults soak-containers soak-seeds \
   soak-search soak-parsers soak-delays
 
-## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
-soak-tests: export SYNOD_SOAK := 1
-# These tests would take ten times as long with the race detector, or miss their clients' deadlines.
-soak-tests: heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts|Alerts|WhicheverCallFails
-soak-tests: heavy := $(heavy)|RaisedSizeLimits|BurstOfLargeRequests|TooFarBehindTheWitness
-soak-tests: build systems wasm-core allocations
-	.ci/setup firefox
-	$(MAKE) page-tests
+## soak-tests: run all tests including the slow ones, in the eight parts below
+# The parts run one at a time, because many tests have real timers. A failure stops only its part.
+soak-tests:
+	$(MAKE) -j1 --keep-going soak-packages soak-core soak-simulators soak-command soak-heavy \
+	  soak-page soak-wasm soak-builds
+
+# With CI set, a test that lacks a program or a privilege fails instead of being skipped.
+long := CI=true SYNOD_SOAK=1
+
+# The example is left to soak-packages, where it runs as many seeds as a user's test would.
+simulators = $(filter-out %/locks,$(simulated:github.com/synodlab/synod/%=./%))
+# A package with tests runs in soak-packages, unless it is excluded here. The first ones need their
+# own flags or tools, and have a part below.
+tested_elsewhere = $(call within,./core ./native/synod ./playground ./wasm) $(simulators)
+# These need other people's programs, and run in soak-clients.
+tested_elsewhere += $(call within,$(foreign) ./native/bench/differential ./native/bench/programs)
+# This one needs Podman, and runs in soak-containers.
+tested_elsewhere += ./.ci/package
+remaining = $(filter-out $(tested_elsewhere),$(call folders_of,$(call files_in,$(roots),*_test.go)))
+
+# With -p 1, a package that has real timers never runs beside one that keeps the cores busy.
+test_in_turn := test -p 1 -timeout 60m
+remaining_in = $(patsubst $(1)%,.%,$(filter $(call within,$(1)),$(remaining)))
+# The empty line ends the command of one module.
+define test_module
+$(if $(call remaining_in,$(1)),$(long) go -C $(1) $(test_in_turn) $(call remaining_in,$(1)))
+
+endef
+
+## soak-packages: test every package, of any module, that no other part of the soak tests
+soak-packages: build
+	.ci/setup
 	.ci/setup node
-	$(built) go test -timeout 30m -skip '$(oracle_tests)' ./core/... $(repository_tests) ./native/fuzz
-	$(built) go test ./native/examples/boltkv ./native/examples/locks/... \
-	  ./native/internal/engine/backup
-	go test -timeout 30m -parallel 8 -run 'Rollback|EveryStyle' ./native/rsm
 	.ci/setup mkfs
-	go test -run PowerCut ./native/internal/durability
-	go test -v -timeout 60m -run 'AllDamage|FixedSeeds' ./native/internal/sim/storesim
-	go test -v -p 1 -timeout 60m -run EveryFailedFileCall ./native/internal/sim/storesim \
-	  ./native/rsm/rsmtest
-	go test -timeout 30m -run Overload ./native/internal/sim
-	CGO_ENABLED=1 go test -race -run Campaign ./native/fuzz
-	go -C native/bench test -timeout 10m ./raft ./rsm
+	$(long) $(built) go $(test_in_turn) $(filter-out $(call within,$(modules)),$(remaining))
+	$(foreach module,$(modules),$(call test_module,$(module)))
+
+## soak-core: test the packages of core, apart from the tests of `make soak-search`
+soak-core: build
+	$(long) $(built) go test -timeout 60m -skip '$(oracle_tests)' ./core/...
+
+## soak-simulators: test the simulators, with every case of disk damage and of a failed file call
+soak-simulators:
+	$(long) RSMTEST_SEEDS=5 go test -v -p 1 -timeout 180m $(simulators)
+
+# These tests would take ten times as long with the race detector, miss their clients' deadlines, or
+# measure the detector's memory.
+heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts|Alerts|WhicheverCallFails|RaisedSizeLimits
+heavy := $(heavy)|BurstOfLargeRequests|TooFarBehindTheWitness|TakesLittleMemory
+
+## soak-command: test the synod command with the race detector, apart from its heavy tests
+soak-command: command-tools
+	$(long) CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip '$(heavy)' ./native/synod/...
+
+## soak-heavy: run the heavy tests of the synod command, without the race detector
+soak-heavy: command-tools
+	$(long) go test -timeout 50m -run '$(heavy)' ./native/synod/...
+
+.PHONY: command-tools
+command-tools:
+	.ci/setup
 	.ci/setup systemd
 	.ci/setup python
 	.ci/setup restic
 	.ci/setup promtool
-	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip '$(heavy)' ./native/synod/...
-	go test -timeout 50m -run '$(heavy)' ./native/synod
+
+## soak-page: run all tests of the page, also in Firefox
+soak-page: build
+	.ci/setup
+	.ci/setup firefox
+	$(long) npm --prefix playground test
+	$(long) $(built) go test -parallel 4 -timeout 60m ./playground/...
+
+## soak-wasm: run all tests of the WebAssembly programs and the npm package, also in Deno
+soak-wasm: build
+	.ci/setup
 	.ci/setup npm wasm/npm/deno
-	$(built) go test -timeout 60m ./wasm/...
+	$(long) $(built) go test -timeout 60m ./wasm/...
+
+## soak-builds: run `make systems wasm-core allocations`, and test the fuzzer for races
+# The parts above run the long tests of these packages, so this one leaves them out.
+soak-builds: systems wasm-core allocations
+	CGO_ENABLED=1 go test -race -timeout 30m ./native/fuzz
 
 ## soak-clients: run `make programs differential etcd-modules`, and the tests of etcd and its users
 soak-clients: programs differential etcd-modules
@@ -369,13 +436,12 @@ soak-clients: programs differential etcd-modules
 	.ci/kubernetes/run
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/*.test.mjs
-	go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
+	SYNOD_SOAK=1 go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
 
 ## soak-faults: cause and end each fault of networks, processes and disks; ROWS='cut-*' selects some
 soak-faults: bin/synod bin/synod-previous
 	.ci/setup faults
 	.ci/setup promtool
-	go -C native/bench test ./recovery
 	go -C native/bench run ./recovery -systems synod -rounds 1 -rows "$${ROWS:-*}" \
 	  -logs ../../bin/fault-logs
 
@@ -407,11 +473,11 @@ soak-delays:
 # Go's fuzzer sometimes reports its own deadline as a failure. A real failure is saved as test data,
 # so it also fails the second command. By default, minimizing one new input can take a whole minute.
 soak-parsers:
-	grep -roE --include='*_test.go' --exclude-dir=node_modules '^func Fuzz\w+' \
-	  core native playground wasm .ci/prove | while IFS=': ' read -r file _ target; do \
-	  go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) -fuzzminimizetime 1s \
-	    "./$${file%/*}" </dev/null || \
-	    go test -run "^$$target\$$" "./$${file%/*}" </dev/null; \
+	grep -roE --include='*_test.go' --exclude-dir={node_modules,testdata} '^func Fuzz\w+' \
+	  $(roots) | while IFS=': ' read -r file _ target; do \
+	  go -C "$${file%/*}" test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) \
+	    -fuzzminimizetime 1s </dev/null || \
+	    go -C "$${file%/*}" test -run "^$$target\$$" </dev/null; \
 	done
 
 # The program for the browser tab. It records no commit, so that equal sources give equal bytes.
@@ -472,10 +538,13 @@ built := SYNOD_COMMAND='$(clone)/bin/synod' SYNOD_EDGE='$(clone)/wasm/edge/build
 
 ### Parts of `make test` and `make test-full`
 
-# The pattern ./... does not match these packages, because their folder begins with a dot.
-ci_tools := $(addprefix ./.ci/,coverage delays mutants package profiles prove simulate testenv)
 # These check the imports, the manual and the compatibility of the whole repository.
 repository_tests := ./.ci/repository
+# These compile only with other projects' modules, which soak-clients downloads.
+foreign := ./.ci/goclients ./.ci/kubernetes ./.ci/robustness
+# The pattern ./... does not match these packages, because their folder begins with a dot.
+ci_tools = $(filter-out $(repository_tests) $(call within,$(foreign) $(modules)), \
+	$(call folders_of,$(call go_files,.ci)))
 
 # The tests of these packages run simulations in one thread, where the race detector finds nothing.
 simulated := $(addprefix github.com/synodlab/synod/native/, \
@@ -483,7 +552,7 @@ simulated := $(addprefix github.com/synodlab/synod/native/, \
 
 ## lint: check the formatting and the types, and run go vet, staticcheck, revive and Biome
 lint: playground/node_modules/.package-lock.json wasm/edge/node_modules/.package-lock.json
-	@unformatted=$$(gofmt -l $(call go_files,core native wasm playground .ci)); \
+	@unformatted=$$(gofmt -l $(call go_files,$(roots))); \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet $(packages) $(ci_tools) $(repository_tests)
 	$(staticcheck) $(packages) $(repository_tests)
@@ -583,7 +652,7 @@ simulation:
 ## wasm-tests: run `make wasm-core` and `make wasm-hosts`
 wasm-tests: wasm-core wasm-hosts
 
-## wasm-core: run the core's tests compiled to WebAssembly
+## wasm-core: run the short tests of core/paxos and core/sim compiled to WebAssembly
 wasm-core:
 	go build -modfile=.ci/tools.mod -o bin/tools/ github.com/tetratelabs/wazero/cmd/wazero
 	PATH="$$PWD/bin/tools:$$PATH" GOWASIRUNTIME=wazero GOOS=wasip1 GOARCH=wasm \

@@ -21,8 +21,9 @@ jobs:
         # These are the parts of `make soak`, except for the job below. The audit runs every night
         # too, because a vulnerability can become known without any commit.
         target:
-          [mutants, mutants-sim, soak-tests, soak-clients, soak-faults, soak-seeds, soak-parsers,
-           soak-search, soak-delays, audit]
+          [mutants, mutants-sim, soak-packages, soak-core, soak-simulators, soak-command,
+           soak-heavy, soak-page, soak-wasm, soak-builds, soak-clients, soak-faults, soak-seeds,
+           soak-parsers, soak-search, soak-delays, audit]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -31,7 +32,9 @@ jobs:
         with:
           part: ${{ matrix.target }}
       # These take kube-apiserver, restic and a newer Node from conda-forge.
-      - if: matrix.target == 'soak-clients' || matrix.target == 'soak-tests'
+      - if: >-
+          contains(fromJSON('["soak-clients", "soak-command", "soak-heavy", "soak-packages"]'),
+          matrix.target)
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -189,6 +189,5 @@ func TestThreeNodesProgressInEveryPartialPartition(t *testing.T) {
 // Five nodes have a million networks, so take one for each shape and position of the leader.
 func TestFiveNodesProgressInEveryPartialPartition(t *testing.T) {
 	testenv.Soak(t)
-	testenv.Slow(t) // the soak also runs the short tests in WebAssembly, where this would time out
 	checkTopologies(t, topologies(5, numberings(5)), 1)
 }
