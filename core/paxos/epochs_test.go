@@ -329,3 +329,18 @@ func TestLeaderDoesNotResendAcceptsToAJoiningNodeShortOfMemory(t *testing.T) {
 	s.drain()
 	require.Empty(t, s.sent(Accept, 3))
 }
+
+func TestMembershipChangeAcceptedBeforeARestartTakesEffect(t *testing.T) {
+	leader := NewBallot(1, 1, 1)
+	next := majorityOf(t, 0, 1, 3)
+	s := replicaAfterReplay(t, Record{
+		Kind:    Accepted,
+		LSN:     2,
+		Ballot:  leader,
+		Span:    Span{1, 2},
+		Entries: []Entry{configEntry(1, next)},
+	})
+	s.step(Message{Kind: Chosen, From: 1, Life: 1, Ballot: leader, Chosen: 1})
+	require.EqualValues(t, 1, s.r.Prefix())
+	require.Equal(t, next, s.r.Era().Members)
+}

@@ -210,3 +210,50 @@ func TestLeaderStepsDownOnFetchingAnEntryItDidNotPropose(t *testing.T) {
 		require.Equal(t, role, s.r.Role())
 	}
 }
+
+// A leader hands over, and campaigns again before the next Drain. If the request to take over were
+// still sent, it would carry the new ballot, and could later release the lease of that ballot.
+func TestCampaignCancelsAnUnsentLeadershipTransfer(t *testing.T) {
+	const A, B, C = 0, 1, 2
+	w := newScriptedCluster(t, 3, 3, smallLimits(), func(c *Config) {
+		c.Lease = 80 * millisecond
+		c.Drift = millisecond
+		c.Delay = oneHour
+	})
+	a := w.nodes[A]
+	b := w.nodes[B]
+	w.run(100)
+	w.elect(A)
+	w.run(20)
+
+	// A is elected again, and gets its lease from B alone. Any request to take over is delayed.
+	var delayed []Message
+	w.allow = func(m *Message) bool {
+		if m.Kind == Beat && peerStatus(m.Round)&statusCampaignNow != 0 {
+			delayed = append(delayed, *m)
+			return false
+		}
+		return !isBetween(m, A, C)
+	}
+	require.Equal(t, Taken, a.r.Transfer(B))
+	w.elect(A)
+	w.run(200)
+	require.True(t, a.r.holdsLease())
+
+	// Such a request would now let B and C choose a write without A.
+	w.allow = func(m *Message) bool { return isBetween(m, B, C) }
+	for i := range delayed {
+		b.r.Step(w.now, &delayed[i])
+		w.drain(b)
+	}
+	w.deliverAll()
+	w.put(B, 1)
+	w.deliverAll()
+
+	a.reads = nil
+	_, refusal := a.r.Read(w.now)
+	require.Equal(t, Taken, refusal)
+	w.drain(a)
+	require.NotEmpty(t, a.reads)
+	require.GreaterOrEqual(t, a.reads[0].Index, b.executed, "the read misses a chosen write")
+}

@@ -74,6 +74,26 @@ func TestReadAckOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	require.Len(t, s.readResults(s.readOK(2, round)), 1)
 }
 
+// The old disk of node 1 answers a round, and then the new disk's answer to an earlier round
+// arrives. The new disk may have helped to elect another leader since it sent that answer.
+func TestNewDiskDoesNotInheritTheReadAckOfTheOldOne(t *testing.T) {
+	s := newLargeSolo(t)
+	s.promise(2, s.emptyPromise())
+	s.reconfigure(membersWithNewDisk(t))
+	s.propose(7)
+	first := s.read()
+	second := s.read()
+	require.Empty(t, s.readResults(s.readOK(1, second)))
+	s.step(s.accepted(2, 2, 9))
+	require.EqualValues(t, 8, s.r.Prefix(), "the old configuration has ended")
+
+	fresh := s.readOK(1, first)
+	fresh.Life = 2
+	results := s.readResults(fresh)
+	require.Len(t, results, 1)
+	require.Equal(t, first, results[0].Round, "no other voter has answered the second round")
+}
+
 // B-11: an initial member that lost its disk before, during or after bootstrap never votes, even if
 // it is restarted with the same flags. The replica detects this by comparing its disk ID with the
 // one in the cluster's initial configuration.

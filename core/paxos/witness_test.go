@@ -84,6 +84,21 @@ func TestWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 	require.ErrorIs(t, err, errCorruptWitnessStorage)
 }
 
+func TestWitnessKeepsUndecidedVotesBeyondItsSizeLimit(t *testing.T) {
+	w := &witnessTable{t: t}
+	for s := Slot(1); s <= 4; s++ {
+		m := oneAccept(NewBallot(1, 1, 0), s)
+		m.Chosen = 0
+		w.deliver(m)
+	}
+	require.Greater(t, len(slices.Concat(w.rows[1:]...)), threeVotesBytes)
+
+	answers := w.deliver(Message{Kind: Prepare, Ballot: NewBallot(2, 1, 1), Span: Span{1, Forever}})
+	require.NotEmpty(t, answers, "the surviving replica needs this promise")
+	require.EqualValues(t, 1, answers[0].Span.Lo)
+	require.NotEmpty(t, answers[0].Entries)
+}
+
 func TestReplicaLearnsTheHigherBallotOfItsOwnAndTheWitnessVote(t *testing.T) {
 	for round, want := range map[uint64]string{1: "own", 3: "its"} {
 		s := soloWithWitness(t, 0)

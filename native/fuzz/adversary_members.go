@@ -81,8 +81,47 @@ func (a *adversary) replaceDiskAfterRead() {
 	a.runElection(n, a.allServers(), 2)
 	a.sendGet(n)
 	a.exchangeMessagesWith(n, a.allServers(), 4)
-	a.wipeAndRejoin()
+	if a.oneIn(3) {
+		a.answerReadRoundsFromTwoDisks(n)
+	} else {
+		a.wipeAndRejoin()
+	}
 	a.runRivalLeaders()
+}
+
+// answerReadRoundsFromTwoDisks replaces the disk of a voter while two read rounds of leader n are
+// pending. The old disk answers the later round, and the new disk only the earlier one. The leader
+// must not count the old disk's answer for the new disk.
+func (a *adversary) answerReadRoundsFromTwoDisks(n int) {
+	if a.hasWipedDisk {
+		return
+	}
+	x := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
+	leader := serverNameByIndex(n)
+	voter := serverNameByIndex(x)
+	for range 2 {
+		a.sendGet(n)
+		a.runServerUntilIdle(n)
+	}
+
+	// The copy of the first round is queued behind the second, and stays in flight for the new disk.
+	a.takeStep("duplicate read", leader, "->", voter)
+	a.takeStep("lose read", leader, "->", voter)
+	a.takeStep("deliver read", leader, "->", voter)
+	a.runServerUntilIdle(x)
+
+	// The old disk's answer arrives once the change is chosen, so that it completes no quorum.
+	a.holdsReadAcks = true
+	a.introduceNewDisk(n, x)
+	a.commitReconfig(n, a.allServers(), a.voters(n))
+	a.holdsReadAcks = false
+	a.completeReconfig(n, a.allServers())
+	a.catchUpFrom(n, 1<<x, 2)
+
+	a.takeStep("deliver read", leader, "->", voter)
+	a.runServerUntilIdle(x)
+	others := a.pickQuorum(n, acceptPhase, ^nodeSet(1<<x)) &^ (1 << x)
+	a.deliverRequestsAndReplies(n, others, "read", "readok")
 }
 
 // reconfigureWithoutOldLeader lets a new leader change the membership. The old leader then catches

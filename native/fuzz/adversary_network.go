@@ -40,6 +40,7 @@ func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 		x.count++
 		if (a.hidesNewBallots && a.messageWouldDeposeLeader(x.kind, m)) ||
 			(a.ballotHiddenFrom.has(int(m.To)) && m.N >= a.hiddenBallot) ||
+			(a.holdsReadAcks && x.kind == "readok") ||
 			slices.Contains(a.heldMessageKinds, x.kind) {
 			x.withheldFrom = x.withheldFrom.with(int(m.To))
 		}

@@ -22,6 +22,7 @@ type adversaryStrategy struct {
 	heldLinks        [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
 	hidesNewBallots  bool                       // withhold messages that would depose a leader
 	heldMessageKinds []string                   // kinds of messages that are held on all links
+	holdsReadAcks    bool                       // hold the replies to read rounds, for several moves
 	ballotHiddenFrom nodeSet                    // servers that see no ballot from hiddenBallot on
 	hiddenBallot     int64
 	driftedClocks    nodeSet // servers whose clock may drift no further
