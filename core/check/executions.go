@@ -33,6 +33,15 @@ func (j *Judge) noteExecution(i int, r *trace.Record) {
 	c.servers = c.servers.With(r.Node)
 }
 
+// wasExecuted reports whether any server has executed command v, even if it has since lost it.
+func (j *Judge) wasExecuted(v trace.Value) bool {
+	if all := j.executions.byCommand; int(v) < len(all) && all[v].servers != 0 {
+		return true
+	}
+	// A state can include commands that have no record of their own.
+	return j.executedHistory.positionOf(v) > 0 || j.repliedHistory.positionOf(v) > 0
+}
+
 // checkAllServersExecutedAll checks the property "all-execute": by now, every server that is up has
 // executed every command that any server has executed (scenarios E-34, M-08). An execution before a
 // crash counts, and so does a command in the state that a server started from.

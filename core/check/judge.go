@@ -55,6 +55,7 @@ type Judge struct {
 	repliedHistory     longestCommandSequence // states that clients were shown
 	sawStaleRead       bool                   // checkReadValue has found a violation
 	reversedRead       propertyVerdict        // the result of checkReadOrder; see verdict
+	unexecutedSource   propertyVerdict        // the result of checkSourceWasExecuted; see verdict
 	replies            replyLog
 	learnedValues      intPairMap
 	slotPromises       intPairMap // per-slot promises, by slot and acceptor
@@ -122,6 +123,7 @@ func (j *Judge) Reset(c Config) {
 	j.progress = livenessTracker{}
 	j.sawStaleRead = false
 	j.reversedRead = propertyVerdict{}
+	j.unexecutedSource = propertyVerdict{}
 	j.resetTables()
 }
 
@@ -160,6 +162,7 @@ func (j *Judge) CopyFrom(o *Judge) {
 	j.executionsDiverged = o.executionsDiverged
 	j.sawStaleRead = o.sawStaleRead
 	j.reversedRead = o.reversedRead
+	j.unexecutedSource = o.unexecutedSource
 	j.lockHolders = o.lockHolders
 	j.progress = o.progress
 
@@ -344,8 +347,8 @@ func (j *Judge) End(now int64, quiet bool) {
 
 // Violations returns the violations found since the previous call, in order. Each property reports
 // only its first violation, except "prefix", which reports up to eight, and "linearizable", which
-// may report a read that goes backwards, then a stale value, and then a stale state. The slice is
-// valid until the next call of any method.
+// may report the value of an unexecuted write, then a read that goes backwards, then a stale value,
+// and then a stale state. The slice is valid until the next call of any method.
 func (j *Judge) Violations() []Violation {
 	fresh := j.violations[j.numReportedViolations:]
 	j.numReportedViolations = len(j.violations)
@@ -387,11 +390,17 @@ func (j *Judge) Results(dst []Result) []Result {
 	return dst
 }
 
-// verdict returns the verdict on a safety property. A read that goes backwards is kept apart, so that
-// it hides no later violation, whose record is part of a link's trace hash.
+// verdict returns the verdict on a safety property. Two kinds of stale reads are kept apart, so that
+// they hide no later violation, whose record is part of a link's trace hash.
 func (j *Judge) verdict(p property) *propertyVerdict {
-	if p == propLinearizable && j.verdicts[p].violations == 0 && j.reversedRead.violations > 0 {
+	if p != propLinearizable || j.verdicts[p].violations > 0 {
+		return &j.verdicts[p]
+	}
+	if j.reversedRead.violations > 0 {
 		return &j.reversedRead
+	}
+	if j.unexecutedSource.violations > 0 {
+		return &j.unexecutedSource
 	}
 	return &j.verdicts[p]
 }

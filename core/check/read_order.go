@@ -27,7 +27,11 @@ func (j *Judge) checkReadOrder(i int, r *trace.Record, key []byte, read, confirm
 		read.observe(i, length)
 		return
 	}
-	if earlier == nil || j.reversedRead.violations > 0 || j.mayStillBeWritten(key, value, earlier) {
+	if earlier == nil || j.reversedRead.violations > 0 {
+		return
+	}
+	if source := j.findUnorderedWrite(key, value, earlier); source != nil {
+		j.checkSourceWasExecuted(i, r, source)
 		return
 	}
 
@@ -98,20 +102,15 @@ func (j *Judge) shortestHistoryWithValue(key, value []byte, floor int) (length i
 	return length, ok
 }
 
-// mayStillBeWritten reports whether a write without a known place in the order of execution could
-// give a key the value after the earlier read.
-func (j *Judge) mayStillBeWritten(key, value []byte, earlier *issuedCommand) bool {
-	all := j.commands.list
-	for n := range min(len(all), maxCommandsScannedPerRead) {
-		c := &all[len(all)-1-n]
+// findUnorderedWrite returns a write without a known place in the order of execution, which could
+// give a key the value after the earlier read. It returns nil if there is none.
+func (j *Judge) findUnorderedWrite(key, value []byte, earlier *issuedCommand) *issuedCommand {
+	return j.findWrite(key, value, func(c *issuedCommand) bool {
 		hasPlace := j.executedHistory.positionOf(c.value) > 0
 		// Once the servers disagree about the order, only a reply pins a write down.
 		if j.executionsDiverged {
 			hasPlace = hasPlace && c.answered && c.replyEvent < earlier.issueEvent
 		}
-		if !hasPlace && bytes.Equal(j.writtenValue(c.value, key), value) {
-			return true
-		}
-	}
-	return false
+		return !hasPlace
+	})
 }

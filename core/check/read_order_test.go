@@ -50,7 +50,6 @@ func TestReadOrderAllowsConcurrencyAndOtherKeys(t *testing.T) {
 	}
 	written().issues(c1, "get(k)").reads("k", "2").getsResult(c1, "get(k)", "1").
 		requireStatus(Holds, "linearizable")
-	written().issues(c1, "delete(k)").reads("k", "nothing").requireStatus(Holds, "linearizable")
 	written().reads("j", "nothing").requireStatus(Holds, "linearizable")
 }
 
@@ -64,4 +63,40 @@ func TestReversedReadDoesNotDisplaceAStaleOne(t *testing.T) {
 	r.requireViolation("linearizable", 5, 3)
 	r.getsReply(c1, "put(k,1)", "put(k,1)").reads("k", "nothing").
 		requireViolation("linearizable", 8, 6)
+}
+
+func TestUnexecutedWriteExplainsNoRead(t *testing.T) {
+	for _, c := range []struct{ executed, lost, answer string }{
+		{"put(k,1)", "delete(k)", "nothing"},
+		{"put(k,1) put(k,2)", "C1:put(k,1)#3", "1"},
+		{"put(k,1) delete(k)", "C1:put(k,1)#3", "1"},
+	} {
+		writes := strings.Fields(c.executed)
+		last := writes[len(writes)-1]
+		written := func() *checkedTrace { return executedWithoutReplies(t, writes...) }
+		confirmed := func() *checkedTrace { return written().getsReply(c1, last, writes...) }
+		for name, begin := range map[string]func() *checkedTrace{
+			"confirmed": confirmed,
+			"read": func() *checkedTrace {
+				return written().issues(c2, "get(k)").getsReply(c2, "get(k)", writes...)
+			},
+			"diverged": func() *checkedTrace { return confirmed().executes(s2, "put(other,1)") },
+		} {
+			t.Run(c.executed+" "+name, func(t *testing.T) {
+				r := begin()
+				issued := len(r.log.Records)
+				r.issues(c1, c.lost).reads("k", c.answer).
+					requireViolation("linearizable", issued+2, issued)
+
+				// The write needs no reply, only an execution.
+				begin().issues(c1, c.lost).executes(s1, append(writes, c.lost)...).
+					reads("k", c.answer).requireStatus(Holds, "linearizable")
+			})
+		}
+	}
+}
+
+func TestExecutedWriteExplainsAReadAlthoughAnEqualOneIsLost(t *testing.T) {
+	executedWithoutReplies(t, "put(k,1)", "delete(k)").getsReply(c1, "put(k,1)", "put(k,1)").
+		issues(c1, "C1:delete(k)#3").reads("k", "nothing").requireStatus(Holds, "linearizable")
 }

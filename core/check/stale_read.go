@@ -29,13 +29,43 @@ func (j *Judge) checkReadValue(i int, r *trace.Record, read *issuedCommand) {
 	}
 
 	write := j.lastConfirmedWrite(key, read)
-	if write == nil || j.keyMayHaveValue(key, j.traceLog.Names.Bytes(r.VValue), write) {
+	// In a long run, a command that is too old to be examined may explain the value.
+	if write == nil || len(j.commands.list) > maxCommandsScannedPerRead {
 		j.checkReadOrder(i, r, key, read, write)
 		return
 	}
-	j.sawStaleRead = true
-	j.addViolation(propLinearizable, i, int(write.replyEvent), r.Value, " returned ", r.VValue,
-		" to ", r.Node, ", although ", write.value, " was confirmed before the read began")
+
+	source := j.findWriteSince(key, j.traceLog.Names.Bytes(r.VValue), write)
+	if source == nil {
+		j.sawStaleRead = true
+		j.addViolation(propLinearizable, i, int(write.replyEvent), r.Value, " returned ", r.VValue,
+			" to ", r.Node, ", although ", write.value, " was confirmed before the read began")
+		return
+	}
+	j.checkReadOrder(i, r, key, read, write)
+	j.checkSourceWasExecuted(i, r, source)
+}
+
+// checkSourceWasExecuted checks the write that best explains the answer in reply i, when all others
+// are too old. A server answers from the commands that it has executed. If no server has executed
+// this write, the answer is a stale value that merely equals the one that the write would store.
+func (j *Judge) checkSourceWasExecuted(i int, r *trace.Record, source *issuedCommand) {
+	// A protocol that records no executions leaves it open which writes have taken effect.
+	if !j.executions.nonEmpty || j.wasExecuted(source.value) {
+		return
+	}
+	if j.reversedRead.violations > 0 || j.unexecutedSource.violations > 0 {
+		return
+	}
+
+	detail := j.formatResultDetail(r.Value, " returned ", r.VValue, " to ", r.Node,
+		", which is stale, because no server has executed ", source.value)
+	j.reportViolation(&j.unexecutedSource, Violation{
+		Name:   propertyNames[propLinearizable],
+		Event:  i,
+		Other:  int(source.issueEvent),
+		Detail: detail,
+	})
 }
 
 // lastConfirmedWrite returns the last write of a key, in the order of execution, that was answered
@@ -53,19 +83,34 @@ func (j *Judge) lastConfirmedWrite(key []byte, read *issuedCommand) *issuedComma
 	return nil
 }
 
-// keyMayHaveValue reports whether a key can have a value at any time after the given write.
-func (j *Judge) keyMayHaveValue(key, value []byte, write *issuedCommand) bool {
-	all := j.commands.list
-	from := j.repliedHistory.positionOf(write.value)
-	for n := range min(len(all), maxCommandsScannedPerRead) {
-		v := all[len(all)-1-n].value
+// findWriteSince returns a write that can give a key the value, and that does not precede the
+// confirmed one. It returns nil if there is none.
+func (j *Judge) findWriteSince(key, value []byte, confirmed *issuedCommand) *issuedCommand {
+	from := j.repliedHistory.positionOf(confirmed.value)
+	return j.findWrite(key, value, func(c *issuedCommand) bool {
 		// A command that no client has seen yet can only take effect after all those that one has.
-		place := j.repliedHistory.positionOf(v)
-		if (place == 0 || place >= from) && bytes.Equal(j.writtenValue(v, key), value) {
-			return true
+		place := j.repliedHistory.positionOf(c.value)
+		return place == 0 || place >= from
+	})
+}
+
+// findWrite returns an eligible write that gives a key the value, or nil if there is none among the
+// recent commands. It prefers a write that has been executed.
+func (j *Judge) findWrite(
+	key, value []byte, eligible func(*issuedCommand) bool,
+) (found *issuedCommand) {
+	all := j.commands.list
+	for n := range min(len(all), maxCommandsScannedPerRead) {
+		c := &all[len(all)-1-n]
+		if !eligible(c) || !bytes.Equal(j.writtenValue(c.value, key), value) {
+			continue
 		}
+		if j.wasExecuted(c.value) {
+			return c
+		}
+		found = c
 	}
-	return len(all) > maxCommandsScannedPerRead // an older command may explain the value
+	return found
 }
 
 // writtenValue returns the value that command v gives to a key, or nil if it does not write that

@@ -59,3 +59,39 @@ at 380ms C2 sends get(k) to S3
 		"at 480ms C2 sends get(k) to S3\n")
 	require.True(t, r.IsOf("57dc64bd70a58e91"), "the hash must stay that of release 0.9")
 }
+
+func TestLostWriteExcusesNoStaleReadAndChangesNoOtherTrace(t *testing.T) {
+	const text = `protocol multi-paxos rules=2 reads=local replies=value
+servers S1 S2 S3
+clients C1 C2 C3
+machine kv
+timeout 2s..3s
+until 700ms
+S1 leads
+at 100ms C1 sends put(k,1) to S1
+at 200ms cut C3 -> S1
+C3 sends put(k,1) to S1
+partition S1 S2 | S3
+C1 sends put(k,2) to S1
+at 300ms C1 sends get(k) to S3
+`
+	run := func(text string) *scenario.Run {
+		file, err := scenario.Parse("", text, scenario.Known())
+		require.NoError(t, err)
+		r, err := scenario.First(file, scenario.Choice{})
+		require.NoError(t, err)
+		require.False(t, r.Verdict().Passed)
+		return r
+	}
+	records := run(text).Log.Records
+	require.Equal(t, trace.Violation, records[len(records)-1].Kind)
+
+	// Release 0.10 already found the later violation in each of these runs.
+	for hash, steps := range map[string]string{
+		"6801f8ed3130db44": "at 400ms C1 sends put(j,1) to S1\nat 500ms C1 sends get(j) to S3\n",
+		"dd3ef853fcf07d81": "at 400ms cut S1 -> C1\nC1 sends put(j,1) to S1\n" +
+			"at 500ms C2 sends get(j) to S1\nat 600ms C2 sends get(j) to S3\n",
+	} {
+		require.True(t, run(text+steps).IsOf(hash), "the hash must stay that of release 0.10")
+	}
+}

@@ -55,7 +55,7 @@ type Run struct {
 	crashesOnSend          []*messageRule   // crashes that wait for a message
 	crashesOnWrite         []*crashOnWrite  // crashes that wait for a record
 	numCheckedEvents       int              // the number of trace records that the checks have read
-	reversedRead           *check.Violation // a violation that endScript may record
+	deferredStaleRead      *check.Violation // a violation that endScript may record
 	eventLimit             int              // the maximum number of events
 	scriptDone             bool             // all steps are done, and only searches remain
 	searches               []*Search
@@ -313,25 +313,31 @@ func (r *Run) recordViolation(v *check.Violation) {
 		!slices.Contains(r.protocolOptions["replies"], "value") {
 		return
 	}
-	if r.isReversedRead(v) {
-		r.reversedRead = new(*v)
+	// If there are two such reads, the later one is of the kind that release 0.10 records.
+	if r.isDeferredStaleRead(v) {
+		r.deferredStaleRead = new(*v)
 		return
 	}
 	r.appendViolationRecord(v)
 }
 
-// isReversedRead reports whether v is a conflict between the values of two reads.
-func (r *Run) isReversedRead(v *check.Violation) bool {
-	return v.Name == "linearizable" && r.Log.Records[v.Event].State == 0 &&
-		strings.HasPrefix(r.cluster.Word(r.Log.Records[v.Other].Value), "get(")
+// isDeferredStaleRead reports whether v concerns a value that conflicts with an earlier read, or
+// that only an unexecuted write could explain.
+func (r *Run) isDeferredStaleRead(v *check.Violation) bool {
+	if v.Name != "linearizable" || r.Log.Records[v.Event].State != 0 {
+		return false
+	}
+	// An unexecuted write has no reply, so the violation points to the record that issued it.
+	other := &r.Log.Records[v.Other]
+	return other.Kind != trace.Reply || strings.HasPrefix(r.cluster.Word(other.Value), "get(")
 }
 
-// recordReversedRead records a read that went backwards, if it is the run's only violation. Release
-// 0.9 did not detect it, and its links to other violations must keep their trace hashes.
-func (r *Run) recordReversedRead() {
+// recordDeferredStaleRead records such a read, if it is the run's only violation. Earlier releases
+// did not detect it, and their links to other violations must keep their trace hashes.
+func (r *Run) recordDeferredStaleRead() {
 	isViolation := func(rec trace.Record) bool { return rec.Kind == trace.Violation }
-	if r.reversedRead != nil && !slices.ContainsFunc(r.Log.Records, isViolation) {
-		r.appendViolationRecord(r.reversedRead)
+	if r.deferredStaleRead != nil && !slices.ContainsFunc(r.Log.Records, isViolation) {
+		r.appendViolationRecord(r.deferredStaleRead)
 	}
 }
 
@@ -358,7 +364,7 @@ func (r *Run) endScript() {
 	}
 	r.Judge.End(int64(r.World.Now), r.endedIdle)
 	r.runChecks()
-	r.recordReversedRead()
+	r.recordDeferredStaleRead()
 	r.scheduler.reportUnexecutedSteps(r)
 	r.scriptDone = true
 	if len(r.searches) == 0 || r.err != nil {

@@ -1,6 +1,8 @@
 package fuzz
 
 import (
+	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -30,27 +33,37 @@ var singleKeyModel = porcupine.Model{
 	},
 }
 
-// historiesByKey returns the clients' operations in a run, grouped by key.
+// historiesByKey returns the clients' operations in a run, grouped by key. A write without a reply
+// may take effect at any later time.
 func historiesByKey(log *trace.Log) map[string][]porcupine.Operation {
-	issued := map[trace.Value]int64{}
-	answered := map[trace.Value]bool{}
+	replies := map[trace.Value]*trace.Record{}
+	for i := range log.Records {
+		if r := &log.Records[i]; r.Kind == trace.Reply && replies[r.Value] == nil {
+			replies[r.Value] = r
+		}
+	}
+
 	byKey := map[string][]porcupine.Operation{}
 	for i := range log.Records {
 		r := &log.Records[i]
-		switch {
-		case r.Kind == trace.Note && log.Names.Text(r.Note) == trace.Proposes:
-			issued[r.Value] = r.At
-		case r.Kind == trace.Reply && !answered[r.Value]:
-			answered[r.Value] = true
-			word := log.Names.Text(r.Value)
-			if _, rest, found := strings.Cut(word, ":"); found {
-				word = rest
-			}
-			word, _, _ = strings.Cut(word, "#")
-			key := strings.FieldsFunc(word, isCommandDelimiter)[1]
-			byKey[key] = append(byKey[key], porcupine.Operation{ClientId: int(r.Node),
-				Input: word, Output: log.Names.Text(r.VValue), Call: issued[r.Value], Return: r.At})
+		if r.Kind != trace.Note || log.Names.Text(r.Note) != trace.Proposes {
+			continue
 		}
+		word := log.Names.Text(r.Value)
+		if _, rest, found := strings.Cut(word, ":"); found {
+			word = rest
+		}
+		word, _, _ = strings.Cut(word, "#")
+
+		op := porcupine.Operation{Input: word, Output: "ok", Call: r.At, Return: math.MaxInt64}
+		if reply := replies[r.Value]; reply != nil {
+			op.Output = log.Names.Text(reply.VValue)
+			op.Return = reply.At
+		} else if strings.HasPrefix(word, "get(") {
+			continue
+		}
+		key := strings.FieldsFunc(word, isCommandDelimiter)[1]
+		byKey[key] = append(byKey[key], op)
 	}
 	return byKey
 }
@@ -84,4 +97,48 @@ func TestLinearizabilityCheckMatchesPorcupine(t *testing.T) {
 		}
 	}
 	require.Positive(t, checked)
+}
+
+// lossyScenario returns the steps of a run in which requests, votes and replies get lost, S3 falls
+// behind, and many writes store the same value.
+func lossyScenario(seed uint64) string {
+	r := &prng{state: splitMix64(seed)}
+	text := "servers S1 S2 S3\nclients C1 C2 C3 C4\nmachine kv\ntimeout 2s..3s\nuntil 1s\nS1 leads\n"
+	for at := 100; at < 900; at += r.between(5, 60) {
+		write := pick(r, "put(k,1)", "put(k,2)", "delete(k)")
+		step := pick(r,
+			"C1 sends "+write+" to S1",
+			pick(r, "C2", "C3")+" sends "+write+" to S1",
+			pick(r, "C1", "C4")+" sends get(k) to S1",
+			pick(r, "C1", "C4")+" sends get(k) to S3",
+			pick(r, "cut C2 -> S1", "cut S1 -> C3", "cut S1 <-> S3", "cut S2 -> S1", "heal"))
+		text += fmt.Sprintf("at %dms try %s\n", at, step)
+	}
+	return text
+}
+
+func TestLostWritesNeitherHideNorCauseAViolation(t *testing.T) {
+	testenv.Slow(t)
+	run := func(reads string, seed uint64) (flagged, illegal bool) {
+		text := "protocol multi-paxos rules=2 replies=value " + reads + "\n" + lossyScenario(seed)
+		file, err := scenario.Parse("lossy", text, scenario.Known())
+		require.NoError(t, err)
+		r, err := scenario.First(file, scenario.Choice{})
+		require.NoError(t, err)
+		return r.Judge.Result("linearizable").Status == check.Breaks,
+			!porcupine.CheckOperations(singleKeyModel, historiesByKey(r.Log)["k"])
+	}
+
+	rejected := 0
+	for seed := range uint64(500) {
+		flagged, illegal := run("reads=index", seed)
+		require.False(t, flagged || illegal, "seed %d", seed)
+
+		// The check may be stricter than porcupine, because it knows the order of execution.
+		if flagged, illegal = run("reads=local", seed); illegal {
+			require.True(t, flagged, "seed %d", seed)
+			rejected++
+		}
+	}
+	require.Greater(t, rejected, 25)
 }
