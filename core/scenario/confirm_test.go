@@ -198,6 +198,38 @@ func TestVerdictGivesTheBoundsAsUnderstood(t *testing.T) {
 		[2]string{"writes", "are instant"})
 }
 
+func TestVerdictSaysWhetherTheWitnessIsAsked(t *testing.T) {
+	const setup = "; servers S1 S2 S3; schedule by-hand; S1 leads; run 465ms; crash S1; "
+	const search = "explore messages once elections 1"
+	run := func(protocol, steps string) *scenario.Search {
+		return searchOf(t, "protocol multi-paxos rules=2 "+protocol+setup+steps,
+			scenario.Bounds{States: 1000})
+	}
+
+	const never = "is never asked, unless it is already in use"
+	s := run("witness=S3", search)
+	assert.Contains(t, s.Outcome(), "; the witness "+never+";")
+	assert.Contains(t, reportOf(t, s).Bounds, [2]string{"the witness", never})
+
+	for _, s := range []*scenario.Search{
+		run("witness=S3", search+" timeouts 1"),
+		run("witness=S3", search+" suspicions 1"),
+		run("witness=S3 tick=before-input", search),
+	} {
+		assert.Contains(t, reportOf(t, s).Bounds, [2]string{"the witness", "may never be asked"})
+	}
+	assert.NotContains(t, run("witness=none", search).Bounds(), "witness")
+
+	// S2 needs the witness's promise, so it wins only if it has already missed S1.
+	for _, steps := range []string{
+		search + "; expect unreachable S2 leads",
+		"run 120ms; " + search + "; expect reachable S2 leads",
+	} {
+		v := runSearch(t, scenarioLines("protocol multi-paxos rules=2 witness=S3"+setup+steps))
+		assert.Equal(t, []bool{true}, expectationsMet(v), steps)
+	}
+}
+
 func TestSearchWithAPausedNodeEnds(t *testing.T) {
 	s := searchOf(t, "protocol paxos; proposers P1; acceptors A1 A2 A3; schedule by-hand; "+
 		"pause A1; explore numbers 1..1 values red", scenario.Bounds{States: 1000})
