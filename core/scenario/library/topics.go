@@ -77,7 +77,7 @@ var teachingTopics = []struct{ title, ids string }{
 	{
 		"Clients, reads and leases",
 		`
-		X-02 B-22 B-62 B-31 B-27 B-35 B-36 B-38 B-39 B-42 B-40 B-41 B-43 X-21`,
+		X-02 B-22 B-62 B-31 B-27 B-35 B-36 B-38 B-39 X-23 B-42 B-40 B-41 B-43 X-21`,
 	},
 	{
 		"Membership changes",
