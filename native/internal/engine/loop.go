@@ -413,6 +413,9 @@ func (l *eventLoop) send(m *paxos.Message) {
 		l.peers.SendWithNext(m.To, f)
 	case m.Kind == paxos.Accept: // slots are executed in order, so overtaking would gain nothing
 		l.peers.SendInOrder(m.To, f)
+	case m.Kind == paxos.Chosen && len(m.Entries) > 0:
+		// The peer drops entries that arrive early, and then all that follow the gap.
+		l.peers.SendInOrder(m.To, f)
 	default:
 		l.peers.Send(m.To, lane, f)
 	}

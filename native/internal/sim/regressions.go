@@ -82,6 +82,7 @@ func Regressions() []Regression {
 			hasOlderReleaseNode: true,
 			script:              catchUpWithLowBandwidth,
 		},
+		{Name: "catch-up-in-small-messages", nodeCount: 1, script: catchUpInSmallMessages},
 		{
 			Name:                "repair-under-older-leader",
 			nodeCount:           3,
@@ -275,6 +276,18 @@ func catchUpWithLowBandwidth(s *scriptRunner) {
 		return s.runningProcess(2).Engine.Status().Chosen > 0
 	})
 	s.require(s.runUntil(time.Second, caughtUp), "recovery", "a node catches up too slowly")
+}
+
+// catchUpInSmallMessages fills a thin link with messages that are small enough to be sent ahead of
+// its backlog. The new node would drop such a message, and then everything that follows it.
+func catchUpInSmallMessages(s *scriptRunner) {
+	s.writeValues(1, 3000, 8)
+	s.Plan.Bandwidth = 50 << 10
+	s.addMachine(2, true)
+	s.startMachines(s.machines[2])
+	last := s.runningProcess(1).Engine.Status().Chosen
+	caughtUp := func() bool { return s.runningProcess(2).Engine.Status().Chosen >= last }
+	s.require(s.runUntil(5*time.Second, caughtUp), "recovery", "a node catches up too slowly")
 }
 
 // stallFirstLogWrite cuts the power of a new node that has had time to write a snapshot, but whose
