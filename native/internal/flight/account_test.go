@@ -176,7 +176,7 @@ func TestPowerCutOfAnIdleClusterIsDatedToAnInterval(t *testing.T) {
 	c.run(5 * time.Second)
 	lines := c.account(0)
 	require.Equal(t, "10:11:10.0  The recordings of nodes 1 (the leader), 2 and 3 end without a shutdown, "+
-		"at this time or later, but by 10:12:11.0, as in a crash or a power cut.", lines[1])
+		"as in a crash or a power cut. It happened between this time and 10:12:11.0.", lines[1])
 	require.Contains(t, lines, "10:13:10.0  Node 2 leads, after between 59.0 s and 2 min 0 s without a working leader.")
 }
 

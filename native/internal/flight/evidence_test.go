@@ -112,3 +112,27 @@ func TestLateMessageOfAnEarlierProcessIsNotAnotherRestart(t *testing.T) {
 	c.note(3, "installs a snapshot")
 	require.Equal(t, 1, strings.Count(c.accountText(), "as if killed"))
 }
+
+func TestAccountSaysThatARecordingBeginsWithANewDisk(t *testing.T) {
+	c := newScriptedCluster()
+	c.withoutRecording(2, func() { c.run(10 * time.Second) })
+	c.silent[2] = true
+	c.run(4 * time.Second)
+	c.silent[2] = false
+	c.note(2, "starts")
+	c.run(4 * time.Second)
+	require.Contains(t, c.accountText(), "The recording of node 2 begins with its new disk")
+}
+
+func TestMessageThatWaitedForAStalledPeerDoesNotDateADeath(t *testing.T) {
+	c := newScriptedCluster()
+	c.silent[3] = true
+	c.run(10 * time.Second)
+	c.silent[1] = true
+	c.recordings[1].Dead = true
+	c.now = c.now.Add(450 * time.Millisecond)
+	c.record(2, "deliver", `,"id":%d,"from":"1","to":"2","message":"beat"%s`,
+		1<<28|(c.sends[1]+1), c.ballot())
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(1, 2), "10:09:10.0  Node 1, the leader, falls silent")
+}

@@ -109,6 +109,8 @@ func claimsNothing(claim) bool { return true }
 var claimRules = []claimRule{
 	rule(`^the trace covers [^.]*\.( at its beginning,)?`, claim.coversPeriod),
 	rule(`the recordings also hold an earlier fault or change, at T, .*`, claim.hasEarlierLine),
+	rule(`the recordings? of N begins? with (its|their) new disks?, so until then [^.]*\.`,
+		forEach(claim.ranOnOldDisk)),
 	rule(`^the recordings? of N (is|are) missing.*`, claim.lacksRecording),
 	rule(`the nodes' clocks disagree\. all times are by the clock of N, while`, claim.namesFirstClock),
 	rule(`that of N is D (ahead|behind)`, claim.isClockOff),
@@ -121,8 +123,8 @@ var claimRules = []claimRule{
 	rule(`N (shuts? down|stops? with the error q)`, forEach(claim.stops)),
 	rule(`N falls? silent without recording a shutdown, as if killed`, forEach(claim.isKilled)),
 	rule(`the recordings? of N ends? without a shutdown`+
-		`(, at this time or later(, but (by T|before the next start))?)?`+
-		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`,
+		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`+
+		`(\. it happened (at this time or later|between this time and (T|the next start)))?`,
 		forEach(claim.endsUnseen)),
 	rule(`N records? nothing for D, as if paused`, forEach(claim.isPaused)),
 	rule(`N falls? silent and records? nothing more, as if paused`, forEach(claim.staysPaused)),

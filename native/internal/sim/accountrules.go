@@ -137,6 +137,8 @@ func (c claim) lacksRecording() bool {
 	})
 }
 
+func (c claim) ranOnOldDisk(l *processLife) bool { return l.disk != c.world.machines[l.id].disk }
+
 func (c claim) namesFirstClock() bool { return c.nodes[0][0] == c.accountView.nodes[0] }
 
 func (c claim) isClockOff() bool {
@@ -177,10 +179,10 @@ func (c claim) isKilled(l *processLife) bool {
 
 func (c claim) endsUnseen(l *processLife) bool {
 	c.slack += unwrittenTime
-	if !strings.Contains(c.text, "or later") {
+	if !strings.Contains(c.text, "it happened") {
 		return c.isKilled(l)
 	}
-	if !strings.Contains(c.text, "by T") {
+	if !strings.Contains(c.text, "and T") {
 		c.times = []time.Duration{foreverDuration}
 	}
 

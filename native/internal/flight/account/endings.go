@@ -181,7 +181,7 @@ func (h *History) lastSignOfLife(n *node, p *process, next Time) Time {
 				continue
 			}
 			if !observer.mayHaveWaited(e) && !n.isFromEarlierProcess(e, p) {
-				alive = max(alive, e.At-delay)
+				alive = max(alive, e.At-delay-observer.stallBefore(e))
 			}
 		}
 	}

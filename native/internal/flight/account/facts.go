@@ -169,15 +169,15 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 	}
 
 	// An idle node records only one line a minute.
-	how := " without a shutdown"
+	when := ""
 	switch {
 	case p.endsBy == p.endsAt:
 	case p.endsBy == forever:
-		how += ", at this time or later"
+		when = ". It happened at this time or later"
 	case n.processAt(p.endsBy) != p:
-		how += ", at this time or later, but before the next start"
+		when = ". It happened between this time and the next start"
 	default:
-		how += ", at this time or later, but by {by}"
+		when = ". It happened between this time and {by}"
 	}
 
 	var f *fact
@@ -194,10 +194,10 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 		f = end(deaths, "{nodes} falls silent without recording a shutdown, as if killed",
 			"{nodes} fall silent without recording a shutdown, as if killed")
 	case unwitnessed:
-		how += ", as in a crash or a power cut"
+		how := " without a shutdown, as in a crash or a power cut" + when
 		f = end(deaths, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
 	case endedOrCopied:
-		how += ". That means a crash or a power cut, unless the files are copies"
+		how := " without a shutdown. That means a crash or a power cut, unless the files are copies" + when
 		f = end(lastLines, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
 		f.isFault = false
 	case frozen:
@@ -239,7 +239,7 @@ func (h *History) leaderFacts() (all []*fact) {
 				continue
 			}
 			clause += " again"
-		case i > 0 && h.terms[i-1].successor == t.leader() && t.from-h.terms[i-1].to < maxElectionTime:
+		case i > 0 && h.terms[i-1].isHandedTo(t):
 			clause = nodeText(h.terms[i-1].leader()) + " hands over, and " + clause
 		}
 

@@ -18,6 +18,7 @@ type term struct {
 	ballot    events.Ballot
 	isDated   bool  // it began at its from, rather than at some time before that
 	stepsDown bool  // the leader has recorded the end of the term, or its heartbeats show it
+	isStale   bool  // its only sign is a message that may have waited for a paused node
 	successor uint8 // the node that the leader has told to take over, or 0
 	// notYetAt is the last time before the term at which a heartbeat shows its node not to lead.
 	notYetAt Time
@@ -30,6 +31,13 @@ type term struct {
 }
 
 func (t *term) leader() uint8 { return t.ballot.Owner() }
+
+// isHandedTo reports whether the next term is the result of a hand-over at the end of this one. If a
+// round lies between them, the recordings have missed an election.
+func (t *term) isHandedTo(next *term) bool {
+	return t.successor == next.leader() && next.from-t.to < maxElectionTime &&
+		next.ballot.Round() <= t.ballot.Round()+1
+}
 
 // isSeenToEnd reports whether the leader's process has told a peer that it leads no more. A process
 // that is killed soon afterwards has not written its own event.
@@ -51,6 +59,7 @@ func (all termsByBallot) of(b events.Ballot) *term {
 // see notes that a ballot's owner was leading at the given time.
 func (all termsByBallot) see(b events.Ballot, at Time) *term {
 	t := all.of(b)
+	t.isStale = false
 	t.from = min(t.from, at)
 	if !t.stepsDown {
 		t.to = max(t.to, at+1)
@@ -202,6 +211,7 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 		case e.IsBeat || all.of(e.Ballot).from < e.At:
 			// Other messages prolong a term, because they can get through while heartbeats do not.
 			t := all.see(e.Ballot, e.At)
+			t.isStale = n.mayHaveWaited(e)
 			if t.from == e.At {
 				t.notYetAt = peers[e.Peer].notLeadingAt
 			}
@@ -259,12 +269,12 @@ func (h *History) termAt(at Time) *term {
 func (h *History) leaderAt(at Time) uint8 {
 	t := h.termAt(at)
 	switch {
-	case t == nil:
+	case t == nil || t.isStale:
 		return 0
+	case h.startsDuring(t.leader(), span{t.from, at}):
+		return 0 // a new process never inherits the leadership
 	case at <= t.to:
 		return t.leader()
-	case h.startsDuring(t.leader(), span{t.to - 1, at}):
-		return 0 // a new process never inherits the leadership
 	case !t.stepsDown && t.process == nil && at < t.to+minPatience:
 		return t.leader() // its last message need not be a heartbeat
 	}

@@ -31,6 +31,7 @@ type node struct {
 	covered spans // the recording shows whether the node is running; this includes its idle time
 	sampled spans // the node was so busy that it left out events
 	pauses  spans
+	stalls  spans // it has recorded nothing, although for too short a time to call it a pause
 	absent  spans // the node is down or paused
 }
 
@@ -82,6 +83,7 @@ func readNode(r Recording) *node {
 	n.watched = unite(n.watched)
 	n.sampled = unite(n.sampled)
 	n.pauses = unite(n.pauses)
+	n.stalls = unite(n.stalls)
 	return n
 }
 
@@ -161,6 +163,9 @@ func (n *node) findGaps(p *process) {
 				n.pauses = append(n.pauses, span{max(e.At-events.TimeOf(length), p.start), e.At})
 			}
 		case gap.length() <= p.patience:
+			if gap.length() > p.patience/2 {
+				n.stalls = append(n.stalls, gap)
+			}
 			// The live feed gets a note on dropped events, which takes a number.
 			if e.Every > 1 || e.Number-previous.Number == 2 {
 				n.noteSampling(gap)
@@ -212,6 +217,16 @@ func (p *process) beatsDuring(s span) bool {
 // pause, and shows nothing about the present.
 func (n *node) mayHaveWaited(delivery *events.Event) bool {
 	return len(n.pauses.overlapping(span{delivery.At - minPatience, delivery.At + 1})) > 0
+}
+
+// stallBefore returns for how long a node had recorded nothing when it read a message, if that is
+// unusually long. The message can have arrived that much earlier.
+func (n *node) stallBefore(delivery *events.Event) Time {
+	const turn = 20 * events.Millisecond
+	if found := n.stalls.overlapping(span{delivery.At - turn, delivery.At}); len(found) > 0 {
+		return delivery.At - found[0].from
+	}
+	return 0
 }
 
 // firstPromiseAfter returns when the node next takes part in an election, or forever.

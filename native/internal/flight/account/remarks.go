@@ -77,7 +77,11 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 
 // closingRemarks describes the end of the period, and says what limits the account.
 func (h *History) closingRemarks(period span, facts []*fact) []string {
-	remarks := []string{h.outcome(period, facts), h.missingRecordings(period), h.clockRemark(period)}
+	remarks := []string{
+		h.outcome(period, facts),
+		strings.TrimSpace(h.missingRecordings(period) + " " + h.lateRecordings(period)),
+		h.clockRemark(period),
+	}
 	return slices.DeleteFunc(remarks, func(text string) bool { return text == "" })
 }
 
@@ -152,6 +156,26 @@ func (h *History) missingRecordings(period span) string {
 	return fmt.Sprintf(pick(nodes,
 		"The recording of %s is missing, so the trace shows only what its peers heard. To add it, pass its data directory, or copies of its flight-* files, to `synod trace`.",
 		"The recordings of %s are missing, so the trace shows only what their peers heard. To add them, pass their data directories, or copies of their flight-* files, to `synod trace`."),
+		nodesText(nodes, 0))
+}
+
+// lateRecordings names the nodes that are heard in a period before they start with a new disk. Their
+// earlier recordings were on the old one.
+func (h *History) lateRecordings(period span) string {
+	var nodes []uint8
+	for _, n := range h.nodes {
+		first := n.processes[0]
+		wasHeard := h.firstHeard(n.Node, span{period.from, first.start - h.patience}, anyMessage) != forever
+		if first.beginning == beganEmpty && wasHeard {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(pick(nodes,
+		"The recording of %s begins with its new disk, so until then the trace shows only what its peers heard.",
+		"The recordings of %s begin with their new disks, so until then the trace shows only what their peers heard."),
 		nodesText(nodes, 0))
 }
 

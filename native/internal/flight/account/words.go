@@ -90,17 +90,20 @@ func clausesText(clauses []string) string {
 	return strings.Join(clauses[:last], ", ") + ", and " + clauses[last]
 }
 
-// nodesText names nodes as in "nodes 1 (the leader) and 2". The leader may be 0.
+// nodesText names nodes as in "nodes 2 (the leader) and 1". The leader, which may be 0, comes first,
+// because the label could otherwise be read as applying to all of them.
 func nodesText(nodes []uint8, leader uint8) string {
 	var names []string
 	for _, id := range slices.Sorted(slices.Values(nodes)) {
 		name := strconv.Itoa(int(id))
-		if id == leader && len(nodes) == 1 {
-			name += ", the leader,"
-		} else if id == leader {
-			name += " (the leader)"
+		switch {
+		case id != leader:
+			names = append(names, name)
+		case len(nodes) == 1:
+			names = append(names, name+", the leader,")
+		default:
+			names = slices.Insert(names, 0, name+" (the leader)")
 		}
-		names = append(names, name)
 	}
 	return pick(nodes, "node ", "nodes ") + listText(names)
 }

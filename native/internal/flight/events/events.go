@@ -60,6 +60,9 @@ type Ballot int64
 // Owner returns the node that leads, or campaigns, with the ballot.
 func (b Ballot) Owner() uint8 { return uint8(b) }
 
+// Round returns the first part of the ballot.
+func (b Ballot) Round() int64 { return int64(b >> 24) }
+
 // An Event is one line of a recording.
 type Event struct {
 	At     Time
