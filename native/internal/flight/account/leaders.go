@@ -24,6 +24,8 @@ type term struct {
 	notYetAt Time
 	// noLongerAt is the last time at which a peer saw its heartbeats change to not leading, or 0.
 	noLongerAt Time
+	// mayLastUntil is the last time at which a peer has read a message of it that may be stale, or 0.
+	mayLastUntil Time
 	// promisedAt is when a recorded node first promised the ballot, or 0.
 	promisedAt Time
 	// process is the leader's, if its recording ends during the term.
@@ -206,6 +208,9 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 		case !isFromOwner:
 		case n.mayHaveWaited(e) && all.of(e.Ballot).from != forever:
 			// A stale message can reveal a term, but does not prolong it.
+			if t := all.of(e.Ballot); isSendUnrecorded(e) {
+				t.mayLastUntil = max(t.mayLastUntil, e.At)
+			}
 		case !isSendUnrecorded(e):
 			// The leader's own recording has the exact time.
 		case e.IsBeat || all.of(e.Ballot).from < e.At:
@@ -275,7 +280,7 @@ func (h *History) leaderAt(at Time) uint8 {
 		return 0 // a new process never inherits the leadership
 	case at <= t.to:
 		return t.leader()
-	case !t.stepsDown && t.process == nil && at < t.to+minPatience:
+	case !t.stepsDown && t.process == nil && at < t.to+h.patience/2:
 		return t.leader() // its last message need not be a heartbeat
 	}
 	return 0

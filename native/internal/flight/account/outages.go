@@ -20,7 +20,7 @@ const (
 type outage struct {
 	span
 	mayBeLonger  bool // the time before or after it is unknown
-	mayBeShorter bool // it relies on the end of a recording, of which a power cut can lose a part
+	mayBeShorter bool // the recordings leave open whether a leader worked for a part of it
 	// longest is its length if it began when a leader was last known to work, or 0 if none was.
 	longest Time
 }
@@ -54,12 +54,12 @@ func (h *History) extend(all []outage, s span, bad, previous, now service) []out
 	switch {
 	case now >= bad && previous >= bad:
 		all[last].to = s.to
-		all[last].mayBeShorter = all[last].mayBeShorter || h.mayHaveLostEvents(s.from)
+		all[last].mayBeShorter = all[last].mayBeShorter || h.mayHaveWorked(s.from)
 	case now >= bad:
 		all = append(all, outage{
 			span:         s,
 			mayBeLonger:  previous == unknownService,
-			mayBeShorter: h.mayHaveLostEvents(s.from),
+			mayBeShorter: h.mayHaveWorked(s.from),
 		})
 	case now == unknownService && previous >= bad:
 		all[last].mayBeLonger = true
@@ -67,11 +67,22 @@ func (h *History) extend(all []outage, s span, bad, previous, now service) []out
 	return all
 }
 
-// mayHaveLostEvents reports whether a process ends at about the given time, and the events that it has
-// not written could show that the cluster was working.
-func (h *History) mayHaveLostEvents(at Time) bool {
-	return h.hasUnwitnessedEnd(at) || slices.ContainsFunc(h.silences, func(s silence) bool {
-		// Its peers have heard it after its last event, so it may have heard them again too.
+// mayHaveWorked reports whether the evidence for an outage has a gap at about the given time.
+func (h *History) mayHaveWorked(at Time) bool {
+	return h.hasUnwitnessedEnd(at) || h.hasDeafEnd(at) || h.mayStillLead(at)
+}
+
+// mayStillLead reports whether a node that has just woken reads messages of the last leader. It is
+// unknown whether those are fresh.
+func (h *History) mayStillLead(at Time) bool {
+	t := h.termAt(at)
+	return t != nil && !t.stepsDown && t.to <= at && at <= t.mayLastUntil
+}
+
+// hasDeafEnd reports whether a process that was missing a peer ends at the given time, which is after
+// its last written event. It may have heard that peer again meanwhile.
+func (h *History) hasDeafEnd(at Time) bool {
+	return slices.ContainsFunc(h.silences, func(s silence) bool {
 		p := h.node(s.receiver).processAt(at - 1)
 		return p != nil && p.endsAt == at && p.last < at && s.contains(p.last)
 	})
