@@ -1,8 +1,9 @@
 // Package exercise checks a student's answer against a teacher's exercise.
 //
 // An exercise is a scenario with `schedule by-hand` whose final `expect` lines, the goals, are not
-// all met. Its steps are the opening steps. An answer has the same settings and opening steps,
-// followed by steps that the playground offers in an exercise.
+// all met. Its steps are the opening steps, which must not violate safety in a way that fails every
+// answer. An answer has the same settings and opening steps, followed by steps that the playground
+// offers in an exercise.
 //
 // Only those last steps are taken from an answer. The run that is judged gets its settings, its
 // opening steps and its goals from the exercise, so nothing else in an answer can make it pass.
@@ -88,7 +89,12 @@ func New(f *scenario.File) (*Exercise, error) {
 		return nil, err
 	}
 	e.firstFreeEvent = firstFreeEvent(start, e.opening)
-	return e, checkUnsolved(start.Verdict().Expectations)
+
+	verdict := start.Verdict()
+	if err := checkUnsolved(verdict.Expectations); err != nil {
+		return nil, err
+	}
+	return e, checkNoFatalViolation(&verdict)
 }
 
 // onlyRun returns the run that f describes, unless f has several runs or a search.
@@ -144,6 +150,27 @@ func checkUnsolved(outcomes []scenario.Outcome) error {
 	}
 	if !hasOpenGoal {
 		return errors.New("it needs an `expect` line that is not met yet")
+	}
+	return nil
+}
+
+// checkNoFatalViolation reports an error if the opening steps have violated a safety property, and
+// that fails the run. No later step can undo a violation.
+func checkNoFatalViolation(start *scenario.RunVerdict) error {
+	for _, c := range start.Checks {
+		if c.Status != check.Breaks {
+			continue
+		}
+		needsItToHold := func(o scenario.Outcome) bool {
+			claim, ok := o.Expect.Claim.(*scenario.CheckIs)
+			return ok && !o.Met && claim.Check == c.Name
+		}
+		// Any expected violation excuses the others, except one of a property that is expected to hold.
+		if start.Unclaimed || slices.ContainsFunc(start.Expectations, needsItToHold) {
+			return fmt.Errorf(
+				"its opening steps already violate %[1]s, so no answer can pass; remove some steps, or make the goal `expect breaks %[1]s`",
+				c.Name)
+		}
 	}
 	return nil
 }

@@ -205,6 +205,27 @@ func TestScenarioThatIsNoExerciseIsRefused(t *testing.T) {
 	}
 }
 
+func TestOpeningThatViolatesSafetyIsAnExerciseOnlyIfAnAnswerCanPass(t *testing.T) {
+	broken := "protocol textbook quorum=1 prepare-quorum=1\nproposers P1 P2\nacceptors A1 A2\n" +
+		"schedule by-hand\n" + ballot("P1", "tea", "A1", "A1") + ballot("P2", "milk", "A2", "A2")
+	for _, goals := range []string{
+		"expect chosen-once\n",
+		"expect A1 is down\n",
+		"expect chosen-once\nexpect breaks agree\n",
+	} {
+		_, err := New(parse(t, broken+goals))
+		require.ErrorContains(t, err, "already violate chosen-once", goals)
+	}
+
+	for goals, answer := range map[string]string{
+		"expect breaks chosen-once\nexpect A1 is down\n": "crash A1\n",
+		"expect breaks agree\n":                          "deliver all accepted\n",
+	} {
+		result := checkAnswer(t, broken+goals, broken+answer)
+		require.True(t, result.Passed, "%s%s", goals, result.Reason)
+	}
+}
+
 func TestEverySettingOfTheLanguageIsCompared(t *testing.T) {
 	// Roles has a setting for each role, and Nodes is derived from it.
 	others := []string{"Version", "Title", "About", "Cites", "Words", "Roles", "Nodes"}

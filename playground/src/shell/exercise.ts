@@ -34,7 +34,20 @@ export function isExercise(app: App): boolean {
 function hasOpenGoal(app: App): boolean {
   const all = app.run.state.verdict!.expectations;
   if (hasGeneratedClaims(app) || all.some(isAboutManyRuns)) return false;
-  return !failsBetweenSteps(app) && goalsOf(app).some(({ met }) => !met);
+  if (failsBetweenSteps(app) || hasFatalViolation(app)) return false;
+  return goalsOf(app).some(({ met }) => !met);
+}
+
+/** Whether the run has violated a safety property, so that it fails whatever steps follow. */
+function hasFatalViolation(app: App): boolean {
+  const { checks, expectations } = app.run.state.verdict!;
+  const claims = expectations.map(({ text }) => text.replace(/^(at \S+ )?expect (by \S+ )?/, ""));
+  const unmet = claims.filter((_, i) => !expectations[i]!.met);
+  // Any expected violation excuses the others, except one of a property that is expected to hold.
+  const isExcused = claims.some((claim) => claim.startsWith("breaks "));
+  return checks.some(
+    ({ name, status }) => status === "breaks" && (!isExcused || unmet.includes(name)),
+  );
 }
 
 /** Whether an expectation fails before the last step, so that no further step can repair it. */

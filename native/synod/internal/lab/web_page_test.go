@@ -63,6 +63,15 @@ func TestWebPageNamesUnmetExpectationsWithoutScripts(t *testing.T) {
 	}
 }
 
+func TestWebPageOfACounterexampleHasNoGoal(t *testing.T) {
+	const text = "protocol paxos\nproposers P1\nacceptors A1\nschedule by-hand\n" +
+		"forge accept(n=1 v=tea) P1 -> A1\ndeliver all accept\n" +
+		"forge accept(n=2 v=milk) P1 -> A1\ndeliver all accept\nexpect chosen-once\n"
+	page, err := webPageOf([]string{link.Link{Text: text}.String()})
+	require.NoError(t, err)
+	require.Contains(t, page.Explanation, "This expectation is not met: expect chosen-once.")
+}
+
 func TestEveryLibraryScenarioHasAWebPage(t *testing.T) {
 	testenv.Slow(t)
 	for _, entry := range library.All() {
