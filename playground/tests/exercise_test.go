@@ -227,6 +227,86 @@ func TestSharedRunNamesEveryExpectationThatItFails(t *testing.T) {
 	require.Empty(t, p.text(".unmet"))
 }
 
+// holdOtherRunsJS keeps each check of a whole file from finishing, and records its worker.
+const holdOtherRunsJS = `window.checks = [];
+	const {postMessage, terminate} = Worker.prototype;
+	Worker.prototype.postMessage = function (message, ...rest) {
+		if (message.op === "runFile") checks.push(this);
+		else postMessage.call(this, message, ...rest);
+	};
+	Worker.prototype.terminate = function () { this.isStopped = true; terminate.call(this) }`
+
+func TestOtherRunsAreNotCheckedIfTheScenarioHasASearch(t *testing.T) {
+	t.Parallel()
+	const run = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\n"
+	const search = " \tExplore numbers 1..2 values tea\nexpect safe\n"
+	p := openShared(t, desktop, "#new")
+	p.do(holdOtherRunsJS)
+	for _, c := range [][2]string{
+		{"Cases", "case a\nexpect chosen tea\nCase b\n" + search},
+		{"A control", search + "control textbook\n"},
+		{"Repetitions", "each seed in 1..3\n" + search},
+	} {
+		p.do(`location.hash = "` + linkOf(t, []byte("title "+c[0]+"\n"+run+c[1])) + `"`)
+		p.awaitText("h1", c[0])
+		p.awaitText(".unchecked", "synod run")
+		p.settle()
+		require.NotRegexp(t, "No safety check fails|Checking the expectations", p.visibleText())
+		require.Zero(t, eval[int](p, "checks.length"), c[0])
+	}
+}
+
+func TestCheckOfOtherRunsStopsWhenTheReaderLeaves(t *testing.T) {
+	t.Parallel()
+	const text = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\ncase a\ncase b\n"
+	p := openShared(t, desktop, "#new")
+	p.do(holdOtherRunsJS)
+	for _, leave := range []string{
+		`location.hash = "#B-14"`,
+		`location.hash = "#paxos.ballots"`,
+		namedButton("Open in the workbench") + ".click()",
+	} {
+		p.do(`checks.length = 0; location.hash = "` + linkOf(t, []byte(text)) + `"`)
+		p.wait("checks.length === 1 && !checks[0].isStopped")
+		p.awaitText("#story", "Checking the expectations")
+		p.do(leave)
+		p.wait("checks.every((worker) => worker.isStopped)")
+	}
+}
+
+func TestSharedCounterexampleIsNoExercise(t *testing.T) {
+	t.Parallel()
+	const run = `protocol textbook quorum=1 prepare-quorum=1
+proposers P1 P2
+acceptors A1 A2
+schedule by-hand
+P1 proposes tea
+deliver prepare P1 -> A1
+deliver promise A1 -> P1
+deliver accept P1 -> A1
+P2 proposes milk
+deliver prepare P2 -> A2
+deliver promise A2 -> P2
+deliver accept P2 -> A2
+`
+	for goals, isExercise := range map[string]bool{
+		"expect chosen-once\n":                           false,
+		"expect A1 is down\n":                            false,
+		"expect chosen-once\nexpect breaks agree\n":      false,
+		"expect breaks chosen-once\nexpect A1 is down\n": true,
+	} {
+		p := openShared(t, desktop, linkOf(t, []byte(run+goals))+"&at=3")
+		if isExercise {
+			p.awaitText(".goals", "1 of 2")
+			continue
+		}
+		p.awaitText(".unmet.alarm", "Expectations not met")
+		p.settle()
+		require.Equal(t, 4, p.position(), goals)
+		require.Contains(t, p.visibleText(), "Open in the workbench", goals)
+	}
+}
+
 func TestNodeMenuDoesNotScrollAnExercise(t *testing.T) {
 	t.Parallel()
 	p := openShared(t, phone, linkOf(t, []byte(homework)))

@@ -39,6 +39,7 @@ import { briefAccount, correctHeading, oncePerRun, withReason } from "./account"
 import { pictureChoice } from "./cluster-picture";
 import { codeLabel } from "./code-label";
 import { openExercisesAtTheirEnd } from "./exercise";
+import { checkOtherRuns } from "./expectations";
 import { narrow } from "./header";
 import { listenKeys, openHelp } from "./keyboard";
 import { ballotPanel } from "./lesson-look";
@@ -205,6 +206,7 @@ export function load(base: App, cores: Cores): LoadedApp {
   if (store.state.reading && /^cites /m.test(session.text))
     void loadTexts(store).catch(() => undefined);
   openExercisesAtTheirEnd(app);
+  checkOtherRuns(app);
   listenKeys(app);
   listenDrops(app);
   return app;

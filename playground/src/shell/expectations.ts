@@ -27,33 +27,73 @@ export function areInherited(app: App): boolean {
   return app.heading.original !== undefined || hasGeneratedClaims(app);
 }
 
-/** Returns why `synod run` fails the scenario, or undefined while its other runs are checked. */
+/** Whether `synod run` would judge more than the run on screen. The library has its own tests. */
+function hasOtherRuns(app: App): boolean {
+  const { parsed, open } = app.run.state;
+  if (open || !parsed?.ok) return false;
+  const hasControls = parsed.cases.some(({ controls }) => controls.length > 0);
+  return parsed.runs > 1 || hasControls || /^expect in /m.test(parsed.canonical);
+}
+
+/** Whether the other runs stay unchecked, because a hidden search has no progress bar or Stop. */
+function skipsOtherRuns(app: App): boolean {
+  // The canonical text has lowercase keywords and no indentation, however the author wrote it.
+  return hasOtherRuns(app) && /^explore\b/m.test(app.run.state.parsed!.canonical);
+}
+
+/** Returns the expectations that the run on screen does not meet. */
+function ownFailures(app: App): Failure[] {
+  const { verdict, parsed, case: chosen } = app.run.state;
+  // One run of a family can miss an expectation that the family as a whole meets.
+  const isFamily = (parsed?.cases?.[chosen]?.runs ?? 1) > 1;
+  return (verdict?.expectations ?? [])
+    .filter((e) => !e.met && !isFamily && !isAboutManyRuns(e))
+    .map(({ text, detail }) => ({ place: "", text, detail }));
+}
+
+function needsOtherRuns(app: App): boolean {
+  // Every click changes a library scenario again, and one failure is enough to show that.
+  return hasOtherRuns(app) && !(ownFailures(app).length && areInherited(app));
+}
+
+/** Checks a scenario's other runs in the background, but only while the page can show the result. */
+export function checkOtherRuns(app: App): void {
+  app.store.onFrame(() => {
+    const { reading, staged } = app.store.state;
+    const { source, parsed, verdict } = app.run.state;
+    const showsAccount = (reading || staged) && source === "text";
+    const isWanted = showsAccount && needsOtherRuns(app) && !skipsOtherRuns(app);
+    const text = isWanted ? parsed!.canonical : "";
+    wholeFile.stopUnless(text);
+    if (text && verdict && app.run.isSettled) wholeFile.check(text, () => app.store.changed());
+  });
+}
+
+/** Returns why `synod run` fails the scenario, or undefined if only unchecked runs could fail it. */
 export function failuresOf(app: App): Failure[] | undefined {
-  const { text, verdict, open, parsed, case: chosen } = app.run.state;
+  const { verdict, open, parsed } = app.run.state;
   // The library has its own tests.
   if (!verdict || open) return [];
 
-  // One run of a family can miss an expectation that the family as a whole meets.
-  const isFamily = (parsed?.cases?.[chosen]?.runs ?? 1) > 1;
-  const own = verdict.expectations
-    .filter((e) => !e.met && !isFamily && !isAboutManyRuns(e))
-    .map(({ text, detail }) => ({ place: "", text, detail }));
-  const hasOtherRuns = /^(case|control|each|expect in) /m.test(text);
-  // Every click changes a library scenario again, and one failure is enough to show that.
-  if (!hasOtherRuns || (own.length && areInherited(app))) {
-    wholeFile.stop();
-    return own;
-  }
-  const all = wholeFile.failuresOf(text, () => app.store.changed());
-  return all ?? (own.length ? own : undefined);
+  const own = ownFailures(app);
+  if (!needsOtherRuns(app)) return own;
+  return wholeFile.failuresOf(parsed!.canonical) ?? (own.length ? own : undefined);
 }
 
-/** Lists the expectations that a shared run does not meet. */
+/** Lists the expectations that a shared run does not meet, and says if some are not checked. */
 export function unmetExpectations(app: App): Part {
   const failures = failuresOf(app);
-  const inherited = areInherited(app);
-  if (!failures && !inherited)
+  if (skipsOtherRuns(app))
+    return html`${failureList(app, failures)}
+      <p class="quiet unchecked">This scenario has a search, so its other runs are not checked here.
+        <code>synod run</code> checks them.</p>`;
+  if (!failures && !areInherited(app))
     return html`<p class="quiet">Checking the expectations of the scenario's other runs…</p>`;
+  return failureList(app, failures);
+}
+
+function failureList(app: App, failures: Failure[] | undefined): Part {
+  const inherited = areInherited(app);
   // The goals of an exercise have their own list.
   const goals = isExercise(app) ? goalsOf(app).map(({ text }) => text) : [];
   const listed = failures?.filter(({ text }) => !goals.includes(text));

@@ -9,20 +9,29 @@ export class WholeFile {
   private failures: Failure[] | undefined;
   private worker: Worker | undefined;
 
-  /** Returns the failures of a text, or undefined until they are known and `onDone` is called. */
-  failuresOf(text: string, onDone: () => void): Failure[] | undefined {
-    if (text !== this.text) {
-      this.stop();
-      this.text = text;
-      void this.run(text).then(onDone);
-    }
-    return this.failures;
+  /** Returns the failures of a text, or undefined unless its check has finished. */
+  failuresOf(text: string): Failure[] | undefined {
+    return text === this.text ? this.failures : undefined;
   }
 
-  stop(): void {
-    this.worker?.terminate();
-    this.worker = undefined;
+  /** Starts to check a text, unless that has begun already, and calls `onDone` afterwards. */
+  check(text: string, onDone: () => void): void {
+    if (text === this.text) return;
+    this.stop();
+    this.text = text;
     this.failures = undefined;
+    void this.run(text).then(onDone);
+  }
+
+  /** Abandons an unfinished check of any other text. A finished check keeps its result. */
+  stopUnless(text: string): void {
+    if (text !== this.text) this.stop();
+  }
+
+  private stop(): void {
+    if (!this.worker) return;
+    this.worker.terminate();
+    this.worker = undefined;
     this.text = "";
   }
 
@@ -37,6 +46,8 @@ export class WholeFile {
         { place: "", text: "", detail: `The other runs could not be checked: ${error.message}` },
       ]);
     worker.terminate();
-    if (worker === this.worker) this.failures = failures;
+    if (worker !== this.worker) return;
+    this.worker = undefined;
+    this.failures = failures;
   }
 }
