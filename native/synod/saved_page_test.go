@@ -85,6 +85,35 @@ func TestUnusablePageIsRefusedWithItsNameAndTheReason(t *testing.T) {
 	}
 }
 
+func TestPageThatEndsInItsLinkIsRefused(t *testing.T) {
+	t.Parallel()
+	saved := string(testenv.ReadFile(t, releasedPage("command-scenario")))
+	// Without its checksum, the link would still be valid.
+	cut, _, _ := strings.Cut(saved, "&amp;c=")
+	_, log, code := runWithInput(t, cut, "run", "-")
+	require.Equal(t, cli.ExitBad, code)
+	require.Contains(t, log, "without a saved run")
+}
+
+func TestScenarioOrLinkAmongTagsIsRead(t *testing.T) {
+	t.Parallel()
+	const text = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\n"
+	want := pipedOutput(t, text, "link", "-")
+	address := "https://example.org/" + strings.TrimSpace(want)
+	anchor := `<a href="` + strings.ReplaceAll(address, "&", "&amp;") + `">my run</a>`
+	for _, file := range []string{
+		"<details>\n<summary>my run</summary>\n\n```\n" + text + "```\n</details>\n",
+		"<h1 align=\"center\">Runs</h1>\n\n```\n" + text + "```\n",
+		"<p>" + anchor + "</p>\n",
+		"<!DOCTYPE html>\n<html><body>\n" + anchor + "\n</body></html>\n",
+		"<html><body><pre>\n" + address + "\n</pre></body></html>\n",
+	} {
+		fragment, log, code := runWithInput(t, file, "link", "-")
+		require.Zero(t, code, "%s%s", file, log)
+		require.Equal(t, want, fragment, file)
+	}
+}
+
 func TestFormattingNeverOverwritesASavedPage(t *testing.T) {
 	t.Parallel()
 	saved := testenv.ReadFile(t, releasedPage("command-scenario"))

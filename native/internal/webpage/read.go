@@ -23,16 +23,23 @@ var (
 	ErrStartPage = errors.New("it holds only the playground's start page, and no run")
 )
 
-// htmlStartPattern matches a text that begins with a tag, after any comments. A link in angle
-// brackets is no tag.
-var htmlStartPattern = regexp.MustCompile(
-	`(?i)^(\s|<!--(?s:[^-]|-[^-]|--+[^->])*--+>|<\?[^>]*>)*<(!doctype|[a-z][a-z0-9]*)[\s/>]`)
+// firstTagPattern matches a text that begins with a tag, after any comments, and captures the tag's
+// name. A link in angle brackets is no tag.
+var firstTagPattern = regexp.MustCompile(
+	`(?i)^(?:\s|<!--(?s:[^-]|-[^-]|--+[^->])*--+>|<\?[^>]*>)*<(!doctype|[a-z][a-z0-9]*)[\s/>]`)
+
+// documentTagPattern matches the names of the tags with which a whole document begins.
+var documentTagPattern = regexp.MustCompile(`(?i)^(!doctype|html|head|meta|title|body)$`)
+
+// fragmentNamePattern matches the attribute that marks the link in a saved page.
+var fragmentNamePattern = regexp.MustCompile(`(?i)\bname\s*=\s*["']?fragment\b`)
 
 // ReadFragment returns the fragment of the link in a file that [Page.HTML] or the page has saved,
 // in this or an earlier release. It looks only at the document's head, so file may be cut short.
 func ReadFragment(file []byte) (string, error) {
 	text := decode(file)
-	if !htmlStartPattern.Match(text) {
+	firstTag := firstTagPattern.FindSubmatch(text)
+	if firstTag == nil {
 		return "", ErrNotHTML
 	}
 
@@ -40,6 +47,9 @@ func ReadFragment(file []byte) (string, error) {
 	// An editor or a mail program may have wrapped the long line.
 	fragment := strings.Join(strings.Fields(content), "")
 	switch {
+	case !found && !documentTagPattern.Match(firstTag[1]):
+		// Markdown may begin with a tag such as <details>.
+		return "", ErrNotHTML
 	case found && fragment == "":
 		return "", ErrStartPage
 	case !strings.HasPrefix(fragment, "#"):
@@ -47,6 +57,10 @@ func ReadFragment(file []byte) (string, error) {
 	}
 	return fragment, nil
 }
+
+// LooksSaved reports whether a file has the mark of a saved page anywhere, even in a tag that is cut
+// short. If [ReadFragment] finds no link in such a file, the file is damaged.
+func LooksSaved(file []byte) bool { return fragmentNamePattern.Match(decode(file)) }
 
 // decode converts UTF-16, which PowerShell writes when it redirects output, to UTF-8. It rejects no
 // byte, because only a file's ASCII characters matter.

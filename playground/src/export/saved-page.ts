@@ -14,18 +14,23 @@ const MARKUP = /<!--.*?(?:-->|$)|<\?[^>]*>?|<(!doctype|[a-z][a-z\d]*)(?=[\s/>])(
 const ATTRIBUTE = /([^\s=/]+)(?:\s*=\s*(?:"([^"]*)"|'([^']*)'|(\S*)))?/g;
 /** The elements whose content is text, even if it looks like a tag. */
 const RAW_TEXT = /^(script|style|title|textarea|noscript|iframe|noembed|noframes|xmp)$/;
+/** The tags with which a whole document begins. */
+const DOCUMENT_TAG = /^(!doctype|html|head|meta|title|body)$/i;
 const FULL_LINK = /^#[slt]=/;
 
 /**
- * Returns the fragment of the link in a saved page, or undefined if the file is not HTML. Throws an
- * Error with the reason for any other HTML file.
+ * Returns the fragment of the link in a saved page, or undefined if the file is not a web page.
+ * Throws an Error with the reason for any other web page.
  */
 export async function savedLink(file: Blob): Promise<string | undefined> {
   const text = decode(new Uint8Array(await file.slice(0, HEAD_BYTES).arrayBuffer()));
-  if (!isHTML(text)) return undefined;
+  const tag = firstTag(text);
+  if (!tag) return undefined;
 
   // An editor or a mail program may have wrapped the long line.
   const fragment = fragmentAttribute(text)?.replace(/\s/g, "");
+  // Markdown may begin with a tag such as <details>.
+  if (fragment === undefined && !DOCUMENT_TAG.test(tag)) return undefined;
   if (fragment === "") throw new Error("it holds only the playground's start page, and no run");
   if (!fragment?.startsWith("#"))
     throw new Error("it is a web page without a saved run; choose one from “Save as a web page”");
@@ -43,15 +48,15 @@ function decode(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** Whether a text begins with a tag, after any comments. A link in angle brackets is no tag. */
-function isHTML(text: string): boolean {
+/** Names the tag that begins a text, after any comments. A link in angle brackets is no tag. */
+function firstTag(text: string): string | undefined {
   let end = 0;
   for (const match of text.matchAll(MARKUP)) {
-    if (text.slice(end, match.index).trim()) return false;
-    if (match[1]) return true;
+    if (text.slice(end, match.index).trim()) return undefined;
+    if (match[1]) return match[1];
     end = match.index + match[0].length;
   }
-  return false;
+  return undefined;
 }
 
 /** Returns the content of the first `meta` element named "fragment" before the body. */

@@ -76,10 +76,16 @@ func scenarioInputFromLink(text string) (scenarioInput, error) {
 	return s, nil
 }
 
-// scenarioInputFromSavedPage returns the content of the link in a saved page. head is the start of
-// the file. The error is webpage.ErrNotHTML for a file of another kind.
-func scenarioInputFromSavedPage(name string, head []byte) (scenarioInput, error) {
+// scenarioInputFromWebPage returns the content of the link in a web page. head is the start of the
+// file. The error is webpage.ErrNotHTML for a file of another kind.
+func scenarioInputFromWebPage(name string, head []byte) (scenarioInput, error) {
 	fragment, err := webpage.ReadFragment(head)
+	// Another page, such as a saved mail, may contain a link. The remains of a damaged page do not count.
+	if errors.Is(err, webpage.ErrNotSaved) && !webpage.LooksSaved(head) {
+		if text, err := scenario.Decode(string(head)); err == nil && links.Holds(text) {
+			return scenarioInputFromLink(text)
+		}
+	}
 	if err != nil {
 		return scenarioInput{}, fmt.Errorf("%s cannot be read: %w", name, err)
 	}
@@ -107,7 +113,7 @@ func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 		return scenarioInput{}, err
 	}
 
-	if s, err := scenarioInputFromSavedPage(name, b); !errors.Is(err, webpage.ErrNotHTML) {
+	if s, err := scenarioInputFromWebPage(name, b); !errors.Is(err, webpage.ErrNotHTML) {
 		// The rest is not needed, but a command that writes it into a pipe must be able to finish.
 		_, _ = io.CopyN(io.Discard, r, maxTraceBytes)
 		return s, err
