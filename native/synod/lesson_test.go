@@ -89,3 +89,16 @@ func TestScenarioAmongProseIsNoLesson(t *testing.T) {
 	_, log, _ := run(t, "run", lessonTemplateFile)
 	require.Contains(t, log, "is a lesson")
 }
+
+func TestScenarioThatLooksLikeAFaultyLessonIsLinkedWithAWarning(t *testing.T) {
+	t.Parallel()
+	const text = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\n"
+	const report = "## Bug\n```run\n" + text + "```\n"
+	fragment, log, code := runWithInput(t, report, "link", "-")
+	require.Zero(t, code, log)
+	require.Equal(t, pipedOutput(t, text, "link", "-"), fragment)
+	require.Regexp(t, "warning: .*needs a question or a move", log)
+
+	_, log, code = runWithInput(t, report, "link", "--html", "-")
+	require.Equal(t, cli.ExitBad, code, log)
+}

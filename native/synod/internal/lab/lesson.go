@@ -3,9 +3,11 @@ package lab
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"regexp"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/lessons"
 )
@@ -39,17 +41,44 @@ func (s *scenarioInput) readLesson() (lessons.Path, error) {
 	if err != nil {
 		return lessons.Path{}, err
 	}
-	printWarnings(checked.warnings)
-	if len(checked.errors) > 0 {
-		return lessons.Path{}, cli.BadInput(checked.errors)
+	return checked.report()
+}
+
+// lessonOrScenarioFragment returns the fragment of a link to a text that looks like a lesson.
+func (s *scenarioInput) lessonOrScenarioFragment() (string, error) {
+	checked, err := checkLesson(s.name, s.text)
+	if err != nil {
+		return "", err
 	}
-	return checked.path, nil
+
+	// A scenario below a heading cannot be told from a one-page lesson with a mistake, so link the
+	// scenario, and name the mistake.
+	f, err := scenario.Parse(s.name, s.text, scenario.Known())
+	if err == nil && len(checked.errors) > 0 {
+		fmt.Fprintf(os.Stderr,
+			"synod: warning: the link holds only the scenario, because the text is not a valid lesson: %v\n",
+			checked.errors[0])
+		printWarnings(f.Warnings)
+		return link.Link{Text: scenario.Format(f)}.String(), nil
+	}
+
+	_, err = checked.report()
+	return lessonFragment(link.Link{Text: s.text}), err
 }
 
 // checkedLesson is the result of the lesson editor's checks.
 type checkedLesson struct {
 	path             lessons.Path
 	errors, warnings scenario.Errors
+}
+
+// report prints the lesson's warnings, and returns the lesson or its errors.
+func (c *checkedLesson) report() (lessons.Path, error) {
+	printWarnings(c.warnings)
+	if len(c.errors) > 0 {
+		return lessons.Path{}, cli.BadInput(c.errors)
+	}
+	return c.path, nil
 }
 
 // checkLesson calls the function that the lesson editor calls, so that the two cannot disagree.

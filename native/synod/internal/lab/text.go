@@ -103,7 +103,8 @@ Without --public-url, a terminal gets a link to the default address of 'synod pl
 only on this computer while that command runs. A pipe or a file gets only the fragment.
 
 The argument can also be the Markdown file of a lesson. The command then reports the same errors
-and warnings as the lesson editor, and refuses a lesson that has an error.
+and warnings as the lesson editor, and refuses a lesson that has an error. Without --html, if such
+a file is also a valid scenario, the command warns of the first error and links the scenario.
 
 With --html, print one file that holds the playground and opens the scenario, without a network.
 If you give no argument, the file opens the start page. Every command that takes a link also takes
@@ -179,8 +180,7 @@ func shareLinkFragment(arg string) (string, error) {
 		return s.traceURLFragment()
 	}
 	if s.isLessonText() {
-		_, err := s.readLesson()
-		return lessonFragment(link.Link{Text: s.text}), err
+		return s.lessonOrScenarioFragment()
 	}
 	f, err := s.parse()
 	if err != nil {
