@@ -136,3 +136,30 @@ func TestMessageThatWaitedForAStalledPeerDoesNotDateADeath(t *testing.T) {
 	c.run(3 * time.Second)
 	require.Contains(t, c.accountText(1, 2), "10:09:10.0  Node 1, the leader, falls silent")
 }
+
+func TestRestartedLeaderDoesNotLeadAtTheEndOfTheTrace(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.now = c.now.Add(50 * time.Millisecond)
+	c.restart(1)
+	c.run(300 * time.Millisecond)
+	require.NotContains(t, c.accountText(), "node 1 leads")
+}
+
+func TestSharedLineDoesNotPutADeathBeforeItsStart(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.note(3, "stops")
+	c.silent[3] = true
+	c.run(5 * time.Second)
+	c.silent[2] = true
+	c.run(100 * time.Millisecond)
+	c.restart(3)
+	c.run(200 * time.Millisecond)
+	c.silent[3] = true
+	c.recordings[2].Dead = true
+	c.recordings[3].Dead = true
+	c.run(5 * time.Second)
+	require.Regexp(t, `Node 2 falls silent.*\n.*Node 3 starts again.*\n.*Node 3 falls silent`,
+		c.accountText())
+}

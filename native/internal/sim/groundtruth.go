@@ -102,8 +102,10 @@ func (g *groundTruth) noteStart(p *Process) {
 }
 
 // noteReplay notes that a process has found a record on its disk.
-func (g *groundTruth) noteReplay(p *Process) {
-	if g != nil {
+func (g *groundTruth) noteReplay(p *Process, rec *paxos.Record) {
+	// A node can replay its format without having a single record in its log.
+	isFromLog := rec.Kind != paxos.Format || rec.LSN != 0
+	if g != nil && isFromLog {
 		p.life.startedEmpty = false
 	}
 }

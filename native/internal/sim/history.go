@@ -65,7 +65,7 @@ func (o *replicaObserver) Opened(c *paxos.Config, r *paxos.Replica) {
 // has started successfully. The checker treats replayed records as durable. However, a killed
 // process may have left the record unsynced, and the log is synced only at the end of the replay.
 func (o *replicaObserver) Replayed(rec *paxos.Record) {
-	o.process.world.truth.noteReplay(o.process)
+	o.process.world.truth.noteReplay(o.process, rec)
 	kept := *rec
 	kept.Entries = slices.Clone(rec.Entries)
 	for i := range kept.Entries {

@@ -54,6 +54,10 @@ func (f *fact) sentence(clock clockFormat) string {
 	return sentence(strings.ReplaceAll(clause, ",,", ",") + f.quotation)
 }
 
+func (f *fact) isStartOrEnd() bool {
+	return slices.Contains([]topic{emptyStarts, starts, shutdowns, deaths}, f.topic)
+}
+
 // fault returns the fact that a fault begins at a node.
 func (h *History) fault(at Time, t topic, id uint8, singular, plural string) *fact {
 	return &fact{
@@ -123,11 +127,17 @@ func (h *History) placeQuorumLosses(all []*fact) {
 func combine(all []*fact) (combined []*fact) {
 	type wording struct{ clause, quotation string }
 	latest := map[wording]*fact{}
+	lastChange := map[uint8]Time{} // when each node has last started or ended
 	for _, f := range all {
 		key := wording{f.plural, f.quotation}
 		same := latest[key]
-		isNear := same != nil && f.at-same.at < simultaneous
-		if f.plural == "" || !isNear || slices.Contains(same.nodes, f.nodes[0]) {
+		// Moving a fact before the start or the end of its process would reverse their order.
+		isNear := same != nil && f.plural != "" && f.at-same.at < simultaneous &&
+			lastChange[f.nodes[0]] <= same.at
+		if f.isStartOrEnd() {
+			lastChange[f.nodes[0]] = f.at
+		}
+		if !isNear || slices.Contains(same.nodes, f.nodes[0]) {
 			latest[key] = f
 			combined = append(combined, f)
 			continue
@@ -144,7 +154,7 @@ func (h *History) startFacts(n *node, p *process, followsAnother bool) []*fact {
 	switch {
 	case p.beginning == beganEarlier:
 		return nil
-	case p.beginning == beganEmpty && h.isFounding(p.start):
+	case p.beginning == beganEmpty && h.isFounding(p.start) && h.isFounder(n.Node):
 		f = h.comeback(p.start, emptyStarts, n.Node,
 			"{nodes} starts without any data, as in a new cluster",
 			"{nodes} start without any data, as in a new cluster")

@@ -105,7 +105,9 @@ func (h *History) findTerms() {
 
 	// The recordings end between two heartbeats.
 	if last := len(h.terms) - 1; last >= 0 {
-		if t := h.terms[last]; !t.stepsDown && h.period.to-t.to < h.patience {
+		t := h.terms[last]
+		hasRestarted := h.startsDuring(t.leader(), span{t.from, h.period.to})
+		if !t.stepsDown && !hasRestarted && h.period.to-t.to < h.patience {
 			t.to = forever
 		}
 	}
@@ -126,7 +128,8 @@ func (h *History) beginsWhenFirstSeen(t *term) bool {
 	c := h.configAt(t.promisedAt)
 	isNeeded := h.countUncovered(c.voters, t.promisedAt) < c.smallest
 	isFirst := len(h.terms) == 0 && !hasOlderData && h.beginsWithFirstConfig()
-	return isFirst && isNeeded && t.from-t.promisedAt < maxElectionTime
+	isJustBefore := t.promisedAt <= t.from && t.from-t.promisedAt < maxElectionTime
+	return isFirst && isNeeded && isJustBefore
 }
 
 // addOwnTerms adds the terms in which a process has led.

@@ -137,6 +137,9 @@ func (h *History) beginsWithFirstConfig() bool {
 	})
 }
 
+// isFounder reports whether a node is among the first known voters.
+func (h *History) isFounder(id uint8) bool { return slices.Contains(h.configs[0].voters, id) }
+
 func (h *History) configAt(at Time) *config {
 	next, _ := slices.BinarySearchFunc(h.configs, at+1, func(c config, at Time) int {
 		return cmp.Compare(c.from, at)
