@@ -163,3 +163,22 @@ func TestSharedLineDoesNotPutADeathBeforeItsStart(t *testing.T) {
 	require.Regexp(t, `Node 2 falls silent.*\n.*Node 3 starts again.*\n.*Node 3 falls silent`,
 		c.accountText())
 }
+
+func TestStaleHeartbeatDoesNotProlongATermThatAnotherNodeSawEnd(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.silent[1] = true
+	c.run(time.Second)
+	c.elect(3)
+	stale := c.ballot()
+	c.run(time.Second)
+	c.leader = 0
+	c.run(time.Second)
+	c.silent[3] = true
+	c.run(3 * time.Second)
+	c.silent[1] = false
+	c.record(1, "note", `,"value":"6s","note":"wakes after a gap of"`)
+	c.record(1, "deliver", `,"id":5,"from":"3","to":"1","message":"beat"%s`, stale)
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(1, 2), "Node 3 falls silent")
+}

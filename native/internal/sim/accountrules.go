@@ -257,7 +257,12 @@ func (c claim) isCutOff() bool {
 
 func (c claim) hearsNothing() bool {
 	isRunning := all(c.nodes[1], c.isRunning) || !strings.Contains(c.text, "running")
-	return isRunning && all(c.nodes[0], c.isRunning) && c.allPairs(c.isSilent)
+	// The heading describes one moment, after which a receiver need not go on running.
+	isListening := func(id paxos.NodeID) bool {
+		runsNow := func(l *processLife) bool { return l.overlaps(interval{c.at - c.slack, c.at}) }
+		return c.isRunning(id) || (c.line.Clock == "" && c.anyLife(id, runsNow))
+	}
+	return isRunning && all(c.nodes[0], isListening) && c.allPairs(c.isSilent)
 }
 
 // recently returns the time in which the links of one line can have healed.

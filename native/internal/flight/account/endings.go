@@ -110,7 +110,7 @@ func (p *process) latestEnd() Time {
 	switch {
 	case p.endsIdle:
 		return p.last + events.TimeOf(events.MarkInterval) + markLateness
-	case p.lastSend == nil || p.last-p.lastSend.At > p.patience:
+	case p.lastSend == nil || p.last-p.lastSend.At > p.patience/2:
 		return forever // a node without peers, or without a replica, sends no heartbeats
 	}
 	return p.last
@@ -202,7 +202,7 @@ func (h *History) isEndWitnessed(n *node, p *process, next Time) bool {
 			listening.to = min(listening.to, observer.firstPromiseAfter(alive))
 		}
 
-		heard := observer.deliveriesDuring(n.Node, span{alive - h.patience, listening.to})
+		heard := observer.deliveriesDuring(n.Node, span{alive - h.patience/2, listening.to})
 		isAwake := len(observer.pauses.overlapping(listening)) == 0
 		if len(heard) > 0 && isAwake && observer.watched.includes(listening) {
 			return true

@@ -61,7 +61,10 @@ func (all termsByBallot) of(b events.Ballot) *term {
 // see notes that a ballot's owner was leading at the given time.
 func (all termsByBallot) see(b events.Ballot, at Time) *term {
 	t := all.of(b)
-	t.isStale = false
+	if t.isStale { // this sign dates the term better
+		t.span = span{forever, 0}
+		t.isStale = false
+	}
 	t.from = min(t.from, at)
 	if !t.stepsDown {
 		t.to = max(t.to, at+1)
@@ -229,10 +232,11 @@ func (n *node) addTermsOfPeers(all termsByBallot) {
 			continue
 		}
 		peer := &peers[e.Peer]
-		if isFromOwner {
-			peer.leading = all.of(e.Ballot)
-		} else {
+		switch {
+		case !isFromOwner:
 			peer.noteHeartbeat(e.At)
+		case !n.mayHaveWaited(e):
+			peer.leading = all.of(e.Ballot)
 		}
 	}
 }
