@@ -294,7 +294,8 @@ func (c claim) follows() bool {
 func (c claim) isCalm() bool {
 	for _, l := range c.lives {
 		isLong := func(p interval) bool {
-			return p.to-p.from > 1100*time.Millisecond && p.to < min(l.to, c.at)-time.Second
+			isRecorded := l.recordedFrom < p.from && p.to < min(l.to, c.at)-time.Second
+			return p.to-p.from > 1100*time.Millisecond && isRecorded
 		}
 		if c.isRecorded(l) && (l.to < c.at-c.slack || slices.ContainsFunc(l.pauses, isLong)) {
 			return false
