@@ -12,9 +12,10 @@
 //     ballots in the messages show the leader too.
 //
 // The work has three steps. The first reconstructs the history of the processes (processes.go,
-// endings.go), the links (silences.go), the voters (voters.go) and the leaders (leaders.go). The
-// second derives the outages (outages.go) and a list of facts (facts.go, cuts.go, reports.go). The
-// third shortens that list, and adds remarks about the whole period (shorten.go, remarks.go).
+// endings.go), the links (silences.go), the voters (voters.go) and the leaders (signs.go,
+// leaders.go). The second derives the outages (outages.go) and a list of facts (facts.go, cuts.go,
+// reports.go). The third shortens that list, and adds remarks about the whole period (shorten.go,
+// remarks.go).
 //
 // The whole-node simulation checks each sentence against the faults that it has caused.
 package account
