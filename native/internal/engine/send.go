@@ -1,0 +1,82 @@
+package engine
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/engine/frame"
+	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// send queues a message for a peer. Heartbeats, election messages and requests for missing entries
+// use a separate high-priority queue, so that they never wait behind bulk data (B-54).
+func (l *eventLoop) send(m *paxos.Message) {
+	l.messageSeq++
+	number := frame.MessageNumber(l.cfg.Node, l.messageSeq)
+	l.traceEvents.Message(trace.Send, number, m)
+	if witness, _ := l.peers.Witness(); m.To == witness && m.To != 0 {
+		l.peers.SendWitness(m)
+		return
+	}
+
+	if l.repeats.Drops(l.currentTurn.Now, l.peers.RepeatPatience(m.To), m) {
+		return
+	}
+
+	lane := wire.Bulk
+	affectsElection := m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack
+	if affectsElection || m.Kind == paxos.Fetch {
+		lane = wire.Urgent
+	}
+
+	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)
+	switch {
+	case l.coalescer.Delays(l.currentTurn.Now, m):
+		l.peers.SendWithNext(m.To, f)
+	case m.Kind == paxos.Accept: // slots are executed in order, so overtaking would gain nothing
+		l.peers.SendInOrder(m.To, f)
+	case m.Kind == paxos.Chosen && len(m.Entries) > 0:
+		// The peer drops entries that arrive early, and then all that follow the gap.
+		l.peers.SendInOrder(m.To, f)
+	default:
+		l.peers.Send(m.To, lane, f)
+	}
+}
+
+// sendOnBulkLane sends a frame, and may be called from any goroutine. Errors are ignored, because a
+// peer that misses the frame asks again.
+func (l *eventLoop) sendOnBulkLane(to paxos.NodeID, f []byte) {
+	// All snapshots leave through here, including those that a salvage supplies.
+	if frame.Kind(f[0]) == frame.SnapshotPiece && l.hashChecker.Diverged() {
+		return
+	}
+	_ = l.network.Send(uint8(to), wire.Bulk, f)
+}
+
+// supply serves a peer's request for entries from the data directory.
+func (l *eventLoop) supply(s *paxos.Supply) {
+	l.catchUpSupplier.Supply(s, l.peers.Tag(), storage.Link{
+		Streams:       l.peers.Current().Has(s.To),
+		ResendTimeout: l.peers.ResendTimeout(s.To, 0),
+	})
+}
+
+// sendChosenEntries sends a message with chosen entries. If the recipient may not see all of them,
+// the replica builds a shorter message.
+func (l *eventLoop) sendChosenEntries(m *paxos.Message) {
+	if len(l.memberRemovals.chosenEntriesAllowedFor(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
+		l.send(m)
+	} else {
+		l.sendCatchUpEntries(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
+	}
+}
+
+// sendCatchUpEntries sends a lagging peer the chosen entries that it requested, as far as it may
+// see them.
+func (l *eventLoop) sendCatchUpEntries(s *paxos.Supply, entries []paxos.Entry) {
+	var m paxos.Message
+	if !l.stopping && l.replica.Supplied(s,
+		l.memberRemovals.chosenEntriesAllowedFor(s.To, s.Span.Lo, entries), &m) {
+		l.send(&m)
+	}
+}
