@@ -161,8 +161,7 @@ func (c claim) stops(l *processLife) bool {
 
 // isKilled checks the time of a death too, unless the process had other reasons to be silent.
 func (c claim) isKilled(l *processLife) bool {
-	hasRecordedStop := bytes.Contains(l.flightEvents, []byte(`"stops`))
-	if l.to == foreverDuration || l.from > c.at+c.slack || hasRecordedStop {
+	if l.to == foreverDuration || l.from > c.at+c.slack || l.hasRecordedStop() {
 		return false
 	}
 	isExcused := l.lostEvents || l.isPausedDuring(interval{c.at, l.to})
@@ -262,7 +261,23 @@ func (c claim) hearsNothing() bool {
 		runsNow := func(l *processLife) bool { return l.overlaps(interval{c.at - c.slack, c.at}) }
 		return c.isRunning(id) || (c.line.Clock == "" && c.anyLife(id, runsNow))
 	}
-	return isRunning && all(c.nodes[0], isListening) && c.allPairs(c.isSilent)
+	return isRunning && all(c.nodes[0], isListening) && c.allPairs(c.isSilent) &&
+		!slices.ContainsFunc(c.nodes[1], c.hasShutDown)
+}
+
+// hasShutDown reports whether a node is down at the time of a claim, and has recorded its shutdown.
+// To say only that it is not heard would blame the network.
+func (c claim) hasShutDown(id paxos.NodeID) bool {
+	const heartbeatTime = 200 * time.Millisecond // the last heartbeat dates a silence
+	now := c.around(c.at)
+	var last *processLife
+	for _, l := range c.lives {
+		if l.id == id && l.from <= now.to {
+			last = l
+		}
+	}
+	return last != nil && c.isRecorded(last) && last.hasRecordedStop() &&
+		last.to+c.longestDelay(now) < c.at+heartbeatTime
 }
 
 // recently returns the time in which the links of one line can have healed.

@@ -254,6 +254,10 @@ func padWith(times []time.Duration, length int, at time.Duration) []time.Duratio
 	return times
 }
 
+func (l *processLife) hasRecordedStop() bool {
+	return bytes.Contains(l.flightEvents, []byte(`"stops`))
+}
+
 // isPausedDuring reports whether the process was paused at any time in an interval.
 func (l *processLife) isPausedDuring(i interval) bool {
 	return slices.ContainsFunc(l.pauses, i.overlaps)
