@@ -256,10 +256,13 @@ func (c claim) isCutOff() bool {
 
 func (c claim) hearsNothing() bool {
 	isRunning := all(c.nodes[1], c.isRunning) || !strings.Contains(c.text, "running")
-	// The heading describes one moment, after which a receiver need not go on running.
+	// A shared line or the heading can be dated late in a silence, just before its receiver ends.
 	isListening := func(id paxos.NodeID) bool {
-		runsNow := func(l *processLife) bool { return l.overlaps(interval{c.at - c.slack, c.at}) }
-		return c.isRunning(id) || (c.line.Clock == "" && c.anyLife(id, runsNow))
+		recently := interval{c.at - c.slack, c.at}
+		return c.isRunning(id) || c.anyLife(id, func(l *processLife) bool {
+			isFrozen := func(p interval) bool { return p.from < recently.from && p.to > recently.to }
+			return l.overlaps(recently) && !slices.ContainsFunc(l.pauses, isFrozen)
+		})
 	}
 	return isRunning && all(c.nodes[0], isListening) && c.allPairs(c.isSilent) &&
 		!slices.ContainsFunc(c.nodes[1], c.hasShutDown)
