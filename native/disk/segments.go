@@ -79,7 +79,9 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 		err = l.fs.Rename(name, s.name)
 	}
 	if err == nil {
-		err = l.fs.SyncDir()
+		if err = l.fs.SyncDir(); Full(err) {
+			return nil, l.withdrawSegment(s, err)
+		}
 	}
 
 	if Full(err) {
@@ -97,6 +99,22 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 
 	s.allocateIndex()
 	return s, nil
+}
+
+// withdrawSegment removes a segment whose name could not be made durable for lack of space. The log
+// may then go on in its previous segment only if the removal is durable. Otherwise a power cut could
+// bring the empty segment back, and it would hide all records that were written since.
+func (l *Log) withdrawSegment(s *segment, cause error) error {
+	cause = errors.Join(cause, s.file.Close())
+	err := l.fs.Remove(s.name)
+	if err == nil {
+		err = l.fs.SyncDir()
+	}
+	if err != nil {
+		// This must not look like a full disk, which the log survives, so it wraps neither error.
+		return errors.New("disk: cannot create or durably remove " + s.name + ": " + err.Error())
+	}
+	return wrapDiskFull(cause)
 }
 
 // openBlankSegmentFile opens a file for a new segment, and returns its name. It reuses the file of
