@@ -305,7 +305,7 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	ev.emitJSONLine()
 }
 
-// isPeerHidden reports whether it is too long since the last event for a message from a peer.
+// isPeerHidden reports whether no message from a peer has been shown for several heartbeats.
 func (ev *Events) isPeerHidden(peer paxos.NodeID) bool {
 	hiddenFor := time.Duration(ev.loopTurn.Now - ev.lastShownByPeer[peer])
 	return hiddenFor > maxHiddenBeats*ev.cfg.Beat && !ev.disabled()
