@@ -28,6 +28,7 @@ type crashFS struct {
 	failed            bool
 	writes, syncs     int
 	syncErr           error // what Sync returns from now on
+	fullDirSyncs      int   // how many of the next calls of SyncDir fail for lack of space
 	full              bool  // the disk is full, and files can grow only into freed space
 	freeBytes         int64 // bytes freed since the disk became full
 	copyOnWrite       bool  // overwriting a file also needs new space, as on btrfs
@@ -184,6 +185,10 @@ func (c *crashFS) SyncDir() error {
 	now, err := c.step()
 	if err != nil || now {
 		return powerErrorIf(now || err != nil)
+	}
+	if c.fullDirSyncs > 0 {
+		c.fullDirSyncs--
+		return syscall.ENOSPC
 	}
 	c.durableNames = maps.Clone(c.names)
 	c.dirChanges = nil

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"math"
+	"math/rand/v2"
 	"path/filepath"
 	"testing"
 
@@ -56,6 +57,39 @@ func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 	require.False(t, l.HasSpare())
 	fs.setFull(false)
 	put(t, l, string(record))
+}
+
+// A new segment whose name is not durable can return after a power cut. It would then hide the
+// records that the log has written to the previous segment since.
+func TestRecordsSurviveAPowerCutAfterTheDirectoryCouldNotBeSynced(t *testing.T) {
+	for failures, wantErr := range map[int]error{1: ErrNoRoom, 2: ErrDead} {
+		// The seed chooses how many of the unsynced changes to the directory survive.
+		for seed := range uint64(20) {
+			fs, opt := newCrashFS(true), smallOptions("mem")
+			opt.FS = fs
+			l, _ := start(t, "mem", opt)
+			acknowledged := []string{"before"}
+			put(t, l, "before")
+
+			fs.fullDirSyncs = failures
+			_, rollErr := l.Roll()
+			if _, err := l.Append([]byte("after")); err == nil {
+				_, err = l.Sync()
+				require.NoError(t, err)
+				acknowledged = append(acknowledged, "after")
+			}
+
+			opt.FS = fs.crash(rand.New(rand.NewPCG(seed, 0)), tornWritePatterns["none"])
+			l, got := start(t, "mem", opt)
+			require.Equal(t, acknowledged, got, "%d failures, seed %d", failures, seed)
+			require.ErrorIs(t, rollErr, wantErr)
+
+			// The restarted log can begin its next segment.
+			_, err := l.Roll()
+			require.NoError(t, err)
+			put(t, l, "later")
+		}
+	}
 }
 
 func TestLogKeepsTheReservedSpaceFree(t *testing.T) {
