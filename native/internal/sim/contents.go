@@ -150,6 +150,14 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 	return c
 }
 
+// highestStoredSlot returns the highest slot in the log on a machine's device, or 0.
+func (w *World) highestStoredSlot(m *Machine) (highest paxos.Slot) {
+	for slot := range w.contentsAfterDamage(m.disk, m.disk).lastRecordBySlot {
+		highest = max(highest, slot)
+	}
+	return highest
+}
+
 // intactSnapshots returns 0 and the slots of the snapshots that pass their checksums.
 func intactSnapshots(d *memfs.Disk) []paxos.Slot {
 	d = d.Copy()

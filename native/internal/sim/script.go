@@ -211,11 +211,19 @@ func (s *scriptRunner) discardLogs(machines []*Machine) {
 func (s *scriptRunner) crashWithUnsentVotes(m *Machine, idle time.Duration) {
 	s.makeLeader(m.ID)
 	s.isolate(m, idle+operatorPollInterval)
-	for range 2 {
+	const writes = 2
+	lastSlot := s.highestStoredSlot(m) + writes
+	for range writes {
 		s.startWrite(m.ID)
 		s.sleep(10 * time.Millisecond)
 	}
 	s.sleep(idle)
+
+	// A sync is sometimes slow, and the crash would then leave no votes behind.
+	stored := s.runUntil(operatorPollInterval/2, func() bool {
+		return s.highestStoredSlot(m) >= lastSlot
+	})
+	s.require(stored, "setup", "the isolated leader has not stored its votes")
 	s.crash(m.process, foreverDuration)
 	s.sleep(operatorPollInterval)
 }
