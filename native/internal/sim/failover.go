@@ -12,7 +12,7 @@ import (
 func failoverRegressionScripts() []Regression {
 	return []Regression{
 		{Name: "leader-crashes", nodeCount: 3, script: crashLeaderUnderLoad},
-		{Name: "leader-of-five-crashes", nodeCount: 5, script: crashLeaderUnderLoad},
+		{Name: "leader-of-five-crashes", nodeCount: 5, script: crashIdleAndBusyLeader},
 		{Name: "follower-reconnects", nodeCount: 3, script: reconnectUnderLoad},
 		{Name: "link-refuses", nodeCount: 3, script: refuseLinkToLeader},
 	}
@@ -22,6 +22,27 @@ func failoverRegressionScripts() []Regression {
 // them must succeed long before an election timeout, and after a single campaign.
 func crashLeaderUnderLoad(s *scriptRunner) {
 	leader := s.leader()
+	for _, p := range s.processes() {
+		if p != leader {
+			s.startImpatientClients(p)
+		}
+	}
+	crashLeaderWithoutDuel(s, leader)
+}
+
+// crashIdleAndBusyLeader kills an idle leader, and later its successor under load. Rival candidates
+// duel only if they notice a crash at about the same time, so one crash alone can hide them.
+func crashIdleAndBusyLeader(s *scriptRunner) {
+	leader := s.leader()
+	crashLeaderWithoutDuel(s, leader)
+	s.startMachines(leader.machine)
+	s.sleep(4 * s.Plan.Election)
+
+	crashLeaderUnderLoad(s)
+}
+
+// crashLeaderWithoutDuel soon kills the leader, and requires that exactly one follower campaigns.
+func crashLeaderWithoutDuel(s *scriptRunner, leader *Process) {
 	followerCampaigns := func() (n uint64) {
 		for _, p := range s.processes() {
 			if p != leader {
@@ -30,12 +51,8 @@ func crashLeaderUnderLoad(s *scriptRunner) {
 		}
 		return n
 	}
+
 	before := followerCampaigns()
-	for _, p := range s.processes() {
-		if p != leader {
-			s.startImpatientClients(p)
-		}
-	}
 	s.sleep(s.Between(100*time.Millisecond, 200*time.Millisecond))
 	s.crash(leader, foreverDuration)
 	s.sleep(s.Plan.Election)
