@@ -186,19 +186,25 @@ func TestNodeIsRestartableOnceItsLogFileCanBeReadAndWritten(t *testing.T) {
 	require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
 }
 
+// Another program can fill the disk and free it again between two measurements of the free space.
 func TestSnapshotIsRetriedSoonAfterAWriteError(t *testing.T) {
 	t.Parallel()
-	var failed atomic.Bool
-	d := memfs.New(64 << 20)
-	c := startSingleNodeOn(t, func() disk.FS {
-		return hookedFS{d.Mount(), func(name string, _ []byte, _ int64) error {
-			if name == "snapshot.new" && !failed.Swap(true) {
-				return syscall.EIO
-			}
-			return nil
-		}}
-	})
-	c.fill(1, 0, 25)
-	require.Eventually(t, func() bool { return len(filesOf(d, "snap-")) > 0 }, 20*time.Second,
-		10*time.Millisecond)
+	for name, fault := range map[string]error{"EIO": syscall.EIO, "ENOSPC": syscall.ENOSPC} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var failed atomic.Bool
+			d := memfs.New(64 << 20)
+			c := startSingleNodeOn(t, func() disk.FS {
+				return hookedFS{d.Mount(), func(name string, _ []byte, _ int64) error {
+					if name == "snapshot.new" && !failed.Swap(true) {
+						return fault
+					}
+					return nil
+				}}
+			})
+			c.fill(1, 0, 25)
+			require.Eventually(t, func() bool { return len(filesOf(d, "snap-")) > 0 },
+				20*time.Second, 10*time.Millisecond)
+		})
+	}
 }

@@ -361,7 +361,7 @@ func (ss *Snapshots) recordWriteResult(err error) {
 
 	ss.Failures.Add(1)
 	ss.retryDelay = snapshotRetryDelay
-	if isDiskFault(err) {
+	if isDiskFault(err) || disk.Full(err) {
 		// The fault may end at any moment, so spend up to a tenth of the time on finding out.
 		ss.retryDelay = min(10*(ss.storage.loopTurn.Now-ss.startedAt), snapshotRetryDelay)
 	}
