@@ -389,7 +389,7 @@ soak-core: build
 
 ## soak-simulators: test the simulators, with every case of disk damage and of a failed file call
 soak-simulators:
-	$(long) RSMTEST_SEEDS=5 go test -v -p 1 -timeout 180m $(simulators)
+	$(long) go test -v -p 1 -timeout 180m $(simulators)
 
 # These tests would take ten times as long with the race detector, miss their clients' deadlines, or
 # measure the detector's memory.

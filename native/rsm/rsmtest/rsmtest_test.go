@@ -172,8 +172,9 @@ func TestEachKindOfStateMachineBugIsDiagnosed(t *testing.T) {
 func TestReportedSeedReproducesTheFailure(t *testing.T) {
 	testenv.Slow(t)
 	message := failureWithBug(t, "old state is kept")
-	seed := regexp.MustCompile(`RSMTEST_SEED=(\d+)`).FindStringSubmatch(message)[1]
-	t.Setenv("RSMTEST_SEED", seed)
+	match := regexp.MustCompile(`RSMTEST_SEED=(\d+)`).FindStringSubmatch(message)
+	require.NotNil(t, match, "no seed was reported: %q", message)
+	t.Setenv("RSMTEST_SEED", match[1])
 	require.Equal(t, message, failureWithBug(t, "old state is kept"))
 }
 
