@@ -149,7 +149,7 @@
 // for the newest segment, just as a power failure at that point would. [Log.KeepFree] makes the log
 // leave space for a snapshot, because no segment can be released without one.
 //
-// If there is no space to sync the directory after a new segment has got its name, the log removes
+// If there is no space to sync the directory after renaming a new segment, the log removes
 // that segment again. If the removal cannot be synced either, the log fails with [ErrDead], because
 // the segment could return after a power failure and hide any later record.
 //

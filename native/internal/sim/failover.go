@@ -41,7 +41,8 @@ func crashIdleAndBusyLeader(s *scriptRunner) {
 	crashLeaderUnderLoad(s)
 }
 
-// crashLeaderWithoutDuel soon kills the leader, and requires that exactly one follower campaigns.
+// crashLeaderWithoutDuel kills the leader after a short wait, and requires that exactly one
+// follower campaigns.
 func crashLeaderWithoutDuel(s *scriptRunner, leader *Process) {
 	followerCampaigns := func() (n uint64) {
 		for _, p := range s.processes() {

@@ -219,7 +219,7 @@ func (s *scriptRunner) crashWithUnsentVotes(m *Machine, idle time.Duration) {
 	}
 	s.sleep(idle)
 
-	// A sync is sometimes slow, and the crash would then leave no votes behind.
+	// The simulated scheduler can delay a write, and the crash would then leave no votes behind.
 	stored := s.runUntil(operatorPollInterval/2, func() bool {
 		return s.highestStoredSlot(m) >= lastSlot
 	})
