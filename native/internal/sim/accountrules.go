@@ -169,9 +169,10 @@ func (c claim) isKilled(l *processLife) bool {
 		return true
 	}
 
-	// On a slow link, a node is still heard after its death.
+	// On a slow link, a node is still heard after its death. Only the recording of a later process
+	// could show that the message was late, and a start that fails leaves none.
 	hasRestarted := c.anyLife(l.id, func(next *processLife) bool {
-		return l.to <= next.from && next.from < c.at
+		return c.isRecorded(next) && l.to <= next.from && next.from < c.at
 	})
 	return l.to < c.at && !hasRestarted && c.everHeard(0, l.id, c.around(c.at))
 }
