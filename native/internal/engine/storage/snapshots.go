@@ -352,6 +352,7 @@ func (ss *Snapshots) onFileWritten() error {
 
 // recordWriteResult records the outcome of an attempt to write a snapshot.
 func (ss *Snapshots) recordWriteResult(err error) {
+	wasReported := ss.condition.Name != ""
 	ss.lastWriteFailed = err != nil
 	ss.condition = health.Condition{}
 	if err == nil {
@@ -360,16 +361,26 @@ func (ss *Snapshots) recordWriteResult(err error) {
 	}
 
 	ss.Failures.Add(1)
-	ss.retryDelay = snapshotRetryDelay
-	if isDiskFault(err) || disk.Full(err) {
-		// The fault may end at any moment, so spend up to a tenth of the time on finding out.
-		ss.retryDelay = min(10*(ss.storage.loopTurn.Now-ss.startedAt), snapshotRetryDelay)
-	}
+	ss.retryDelay = min(ss.delayAfter(err, wasReported), snapshotRetryDelay)
 	if !disk.Full(err) || !ss.storage.Space.Tight() { // otherwise Space reports the full disk
 		ss.condition = health.SnapshotFailed.Saying(
 			"a snapshot could not be written, so the log keeps growing: %v",
 			err)
 	}
+}
+
+// delayAfter returns how long to wait before a failed snapshot is tried again.
+func (ss *Snapshots) delayAfter(err error, isRepeated bool) paxos.Time {
+	// A fault of the disk may end at any moment, so spend up to a tenth of the time on finding out.
+	soon := 10 * (ss.storage.loopTurn.Now - ss.startedAt)
+	switch {
+	case disk.Full(err) && isRepeated:
+		// Under a quota that the free space does not show, each attempt takes the log's space.
+		return max(soon, 2*ss.retryDelay+diskRetryInterval)
+	case disk.Full(err) || isDiskFault(err):
+		return soon
+	}
+	return snapshotRetryDelay
 }
 
 // isDiskFault reports whether a system call has failed for a reason other than a lack of space.
