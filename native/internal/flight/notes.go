@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // A Line is one line of a trace's account, which says in plain sentences what happened.
@@ -66,6 +67,23 @@ func AccountOf(log *trace.Log) (lines []Line) {
 		lines = append(lines, line)
 	}
 	return lines
+}
+
+// TimelineOf returns the timeline that is stored in a log, or nil if the log was written by release
+// 0.11 or earlier.
+//
+// A trace stores it in the field "vvalue" of the account's first note. Every release keeps that field
+// in its links, and none displays it for a note.
+func TimelineOf(log *trace.Log) (*timeline.Timeline, error) {
+	lines := AccountOf(log)
+	if len(lines) == 0 {
+		return nil, nil
+	}
+	text := log.Names.Text(log.Records[lines[0].Event].VValue)
+	if text == "" {
+		return nil, nil
+	}
+	return timeline.Parse(text)
 }
 
 // addAccount stores the lines of an account in the log, each before the events of its moment.
