@@ -130,11 +130,7 @@ func buildSite(source, wasm, library, out string) error {
 		}
 	}
 
-	err = joinStyleSheets(filepath.Join(out, "style.css"), source, criticalStyleSheets)
-	if err != nil {
-		return err
-	}
-	err = joinStyleSheets(filepath.Join(out, "deferred.css"), source, deferredStyleSheets)
+	err = joinStyleSheets(filepath.Join(out, "style.css"), source, pageStyleSheets)
 	if err != nil {
 		return err
 	}
@@ -173,16 +169,10 @@ func buildSite(source, wasm, library, out string) error {
 	return err
 }
 
-// criticalStyleSheets are the style sheets that the first render needs, in the order of their
-// cascade.
-var criticalStyleSheets = []string{
-	"src/ui/palette.css", "style.css", "panels.css",
-	"src/shell/stage.css", "src/ui/navigation.css",
-}
-
-// deferredStyleSheets are fetched together with the code of the views that they style.
-var deferredStyleSheets = []string{
-	"src/shell/deferred.css", "src/cluster/cluster.css",
+// pageStyleSheets are the parts of style.css, in the order of their cascade.
+var pageStyleSheets = []string{
+	"src/ui/palette.css", "style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css",
+	"src/shell/views.css", "src/cluster/cluster.css",
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
 	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
 	"src/learn/lesson-figure.css", "src/shell/reading.css",
@@ -262,7 +252,7 @@ var indentPattern = regexp.MustCompile(`\n +`)
 var commonModules = []string{
 	"diagram/theme.ts", "engine/core.ts", "engine/cores.ts",
 	"engine/link.ts", "engine/load.ts", "engine/site.ts", "state/screens.ts", "state/served-by.ts",
-	"ui/icons.ts", "ui/navigation.ts", "ui/styles.ts",
+	"ui/icons.ts", "ui/navigation.ts",
 }
 
 // setUpEsbuildShrink is an esbuild plugin that joins commonModules, and strips the indentation from

@@ -41,8 +41,7 @@ const (
 
 // standaloneDataFiles are the files that the page's code fetches.
 var standaloneDataFiles = []string{
-	"deferred.css", "lesson-texts.json", "lessons.json", openingFile,
-	"synod.wasm", "texts.json", "titles.json",
+	"lesson-texts.json", "lessons.json", openingFile, "synod.wasm", "texts.json", "titles.json",
 }
 
 var (
@@ -60,7 +59,7 @@ func writeStandalone(source, out string) error {
 	if err := bundleStandaloneScript(source, out); err != nil {
 		return err
 	}
-	sheets := append(slices.Clone(criticalStyleSheets), "src/standalone/preview.css")
+	sheets := append(slices.Clone(pageStyleSheets), "src/standalone/preview.css")
 	style, err := minifyStyleSheets(source, sheets)
 	if err != nil {
 		return err

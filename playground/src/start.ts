@@ -7,7 +7,6 @@ import { cacheSite } from "./engine/site";
 import { fetchOpening, opensNewCluster } from "./play/opening";
 import { followPlay, opensPlay } from "./state/screens";
 import { listedNodes } from "./state/served-by";
-import { loadStyles } from "./ui/styles";
 import { allowTranslation } from "./ui/translation";
 
 let theme = savedTheme();
@@ -35,7 +34,7 @@ async function start(): Promise<void> {
 
 function fetchPlay() {
   const opening = opensNewCluster() ? fetchOpening() : undefined;
-  return Promise.all([import("./play/screen"), opening, loadStyles()]);
+  return Promise.all([import("./play/screen"), opening]);
 }
 
 async function showPlay(files: ReturnType<typeof fetchPlay>): Promise<void> {

@@ -4,25 +4,49 @@
 import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { App } from "./app";
 import { Diagram, PHONE_WIDTH } from "./diagram/diagram";
-import { deliversManually } from "./diagram/draft";
+import { Strip } from "./diagram/overview";
+import { listen } from "./diagram/pointer";
 import type { Hit } from "./diagram/scene";
 import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
+import { listenDrops } from "./editor/file-drop";
+import { revealLine, scenario } from "./editor/scenario-panel";
+import { newSheet } from "./editor/templates";
 import { pageCores } from "./engine/cores";
 import { encodeTrace, type Link } from "./engine/link";
 import { cacheSite, onNewerVersion } from "./engine/site";
+import { isGame, openLevel } from "./learn/game";
 import type { ClusterApp } from "./live/cluster";
+import { comparison } from "./panels/compare";
 import { detailChoice } from "./panels/detail-choice";
+import { events } from "./panels/event-list";
+import { applyDraft } from "./panels/faults";
+import { legend } from "./panels/legend";
 import { errorBoard, hasOnlyErrors } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
-import type { LoadedApp } from "./shell/deferred";
-import { header, narrow, pickers } from "./shell/header";
+import { now } from "./shell/caption";
+import { clusterPicture, pictureChoice } from "./shell/cluster-picture";
+import { openExercisesAtTheirEnd } from "./shell/exercise";
+import { checkOtherRuns } from "./shell/expectations";
+import { addCluster, addFeatures, type FullApp, liveViews } from "./shell/features";
+import { header } from "./shell/header";
 import { headingOf } from "./shell/heading";
+import { inspector } from "./shell/inspector";
+import { helpSheet, listenKeys } from "./shell/keyboard";
+import { library } from "./shell/library";
+import { copyGameLink, copyRunLink, copySearchLink, saveRunPage } from "./shell/links";
+import { menu, openMenu, openMessageList } from "./shell/menu";
+import { deliverOnClick, isActing } from "./shell/moves";
+import { narrow, pickers } from "./shell/pickers";
+import { board, tables } from "./shell/picture-parts";
 import { transport } from "./shell/playback";
+import { fading } from "./shell/reading";
 import { isLecture, listenStage, sentence, stageButtons } from "./shell/stage";
-import { now, story } from "./shell/summary";
+import { story } from "./shell/summary";
+import { showAccount } from "./shell/trace-page";
 import { entryOf, loadLibrary, loadTexts, textOf } from "./state/catalog";
 import { loadLessons } from "./state/course";
-import type { ExternalRun } from "./state/external-run";
+import { Experiment } from "./state/experiment";
+import { ExternalRun } from "./state/external-run";
 import { Lessons } from "./state/lessons";
 import { COURSE } from "./state/notation";
 import { Player } from "./state/player";
@@ -34,23 +58,12 @@ import { type Entry, Store, type Tab } from "./state/store";
 import { Address } from "./state/url-state";
 import { focusDrawer, overlaid } from "./ui/drawer";
 import { keepFocus } from "./ui/focus";
-import { loadStyles } from "./ui/styles";
-
-/**
- * The part of the page that is loaded after the first render: its views, and the app with its
- * features added.
- */
-interface Loaded {
-  views: typeof import("./shell/deferred");
-  app: LoadedApp;
-}
 
 const store = new Store();
 const cores = pageCores();
 const session = new Session(store, store.run, cores, tabStorage());
 const player = new Player(store);
 const lessons = new Lessons(store, session, player, leave);
-let loaded: Loaded | undefined;
 /** The app with its live cluster, if real nodes serve the page. */
 let served: ClusterApp | undefined;
 /** The trace that was last opened from a file or a link. */
@@ -61,8 +74,7 @@ const element = (id: string): HTMLElement => document.getElementById(id)!;
 const canvas = element("diagram") as HTMLCanvasElement;
 const tip = element("tip");
 
-const app: App = {
-  deferred: undefined,
+const base: App = {
   store,
   get run() {
     return store.run;
@@ -72,9 +84,7 @@ const app: App = {
   },
   get calm() {
     if (store.state.reading) return true;
-    return (
-      (lessons.here !== undefined || app.deferred?.isGame() === true) && !store.state.showsPanels
-    );
+    return (lessons.here !== undefined || isGame(app)) && !store.state.showsPanels;
   },
   get picture() {
     if (served?.cluster.showsOverview) return "cluster";
@@ -85,7 +95,7 @@ const app: App = {
     // Only the diagram can show a comparison, a partition being drawn, or the events that the
     // "Why?" button highlights.
     const { focus, source } = store.run.state;
-    if (loaded?.app.comparison.open || store.state.drawsPartition || focus) return "diagram";
+    if (app.comparison.open || store.state.drawsPartition || focus) return "diagram";
     const suitsCluster = source === "text" ? app.calm : source === "cluster";
     return store.state.picture ?? (suitsCluster ? "cluster" : "diagram");
   },
@@ -97,6 +107,7 @@ const app: App = {
   address,
   player,
   lessons,
+  experiment: new Experiment(store, session, cores),
   go(position) {
     store.run.set({ position, moved: true, cursor: undefined, playing: 0, pair: [] });
   },
@@ -116,7 +127,10 @@ const app: App = {
     const lines = typeof events === "string" ? events : await file!.core.lines(0);
     address.put(await encodeTrace(lines, store.run.state.position - 1));
   },
-  copyLink: () => loaded?.views.copyRunLink(loaded.app),
+  copyLink: () => copyRunLink(app),
+  copySearchLink: (scenario) => copySearchLink(app, scenario),
+  copyGameLink: (caption, link) => copyGameLink(app, caption, link),
+  savePage: () => saveRunPage(app),
   linkTo: (text, view) => address.linkTo(text, view),
   toggleTheme() {
     const theme = otherTheme(store.state.theme);
@@ -124,57 +138,38 @@ const app: App = {
     store.set({ theme });
   },
   startEditing: () => store.set({ editing: true }),
+  openMessageList: () => openMessageList(app),
+  openGame: () => openLevel(app),
   openDrawer(drawer) {
     void loadLibrary(store);
     store.set({ drawer });
     focusDrawer(drawer);
   },
 };
+const app: FullApp = addFeatures(base, cores);
 
 const diagram = new Diagram(
   canvas,
   () => store.run,
   (height, vertical) => sourceOfRun()?.reshape(height, vertical, store.state.detail),
 );
+const strip = new Strip();
 const none = store.newRun();
 const second = new Diagram(
   element("second") as HTMLCanvasElement,
-  () => loaded?.app.comparison.run ?? none,
-  (height, vertical) => loaded?.app.comparison.reshape(height, vertical),
+  () => app.comparison.run ?? none,
+  (height, vertical) => app.comparison.reshape(height, vertical),
 );
 diagram.drawsPartition = () => store.state.drawsPartition;
 diagram.shownChecks = () => lessons.shownChecks;
-diagram.fading = () => app.deferred?.fading();
+diagram.fading = () => fading(app);
 diagram.compact = () => app.calm && !store.state.reading;
 diagram.reading = () => store.state.reading;
-diagram.onPaint = (scene) => render(loaded?.views.legend(app, scene), element("legend"));
+diagram.onPaint = (scene) => render(legend(app, scene), element("legend"));
 second.compact = () => true;
 diagram.staged = () => store.state.staged;
 for (const d of [diagram, second])
-  d.commonEvents = () => (store.state.staged ? undefined : loaded?.app.comparison.common);
-
-let loading: Promise<Loaded> | undefined;
-
-/** Fetches the code that the first render did not need, and redraws the page with its panels. */
-function loadDeferred(): Promise<Loaded> {
-  loading ??= Promise.all([import("./shell/deferred"), loadStyles()]).then(([views]) => {
-    loaded = { views, app: views.load(app, cores) };
-    listenPictures(loaded);
-    store.changed();
-    return loaded;
-  });
-  return loading;
-}
-
-/**
- * Whether it is time to load the rest of the page's code. That is the case once a run or an error
- * is ready to be shown, or if the scenario is shared or may be a level of the game.
- */
-function shouldLoadDeferred(): boolean {
-  if (store.state.reading) return true;
-  const { describe, errors, broken, text } = store.run.state;
-  return describe !== undefined || errors.length > 0 || broken !== "" || deliversManually(text);
-}
+  d.commonEvents = () => (store.state.staged ? undefined : app.comparison.common);
 
 /**
  * Shows a tab of the side panel. The cluster tab also switches to the live cluster's run, and the
@@ -188,7 +183,7 @@ function show(tab: Tab): void {
 
 /** Makes another run the one that the page shows. */
 function showRun(run: Run): void {
-  if (run !== store.run && loaded?.app.comparison.open) loaded.app.comparison.close();
+  if (run !== store.run && app.comparison.open) app.comparison.close();
   store.run = run;
 }
 
@@ -199,7 +194,6 @@ function sourceOfRun(): Session | ExternalRun | undefined {
 
 /** Shows a trace, given as JSON lines or as a node's recording. */
 async function openTrace(events: string | Uint8Array, name: string): Promise<void> {
-  const { ExternalRun, showAccount } = (await loadDeferred()).views;
   const next = new ExternalRun(store.newRun(), cores, "file", name);
   await next.begin([], 0);
   if (typeof events === "string") await next.core.feed(new TextEncoder().encode(events));
@@ -227,7 +221,7 @@ async function openSharedTrace({ text, at }: Link): Promise<void> {
 /** Opens the lesson editor, with a copy of the named page if there is one. */
 async function openWriter(original: string): Promise<void> {
   try {
-    const [editor] = await Promise.all([import("./editor/lesson-view"), loadDeferred()]);
+    const editor = await import("./editor/lesson-view");
     await editor.openWriter(app, original);
   } catch {
     session.toast("The lesson editor could not be loaded. Check your connection.", 10_000);
@@ -309,18 +303,16 @@ function onTabKey(e: KeyboardEvent): void {
   next.focus();
 }
 
-function panel(tab: Tab): TemplateResult | undefined {
-  if (!loaded) return undefined;
-  const { views, app } = loaded;
+function panel(tab: Tab): TemplateResult {
   switch (tab) {
     case "inspect":
-      return views.inspector(app);
+      return inspector(app);
     case "text":
-      return views.scenario(app);
+      return scenario(app);
     case "events":
-      return views.events(app);
+      return events(app);
     case "cluster":
-      return (served && views.live(app)?.clusterPanel(served)) ?? html`<p>Loading…</p>`;
+      return (served && liveViews(app)?.clusterPanel(served)) ?? html`<p>Loading…</p>`;
   }
 }
 
@@ -328,8 +320,8 @@ function panel(tab: Tab): TemplateResult | undefined {
 function isUnreadable(): boolean {
   const { pending, errors, broken } = store.run.state;
   // An action that has caused an error is about to be undone.
-  const hasErrors = !pending && errors.length && !loaded?.views.isActing();
-  return Boolean(lessons.here || app.deferred?.isGame() || broken || hasErrors);
+  const hasErrors = !pending && errors.length && !isActing();
+  return Boolean(lessons.here || isGame(app) || broken || hasErrors);
 }
 
 /** Draws every panel from the state; the diagram draws itself in the next frame. */
@@ -351,65 +343,56 @@ function draw(): void {
   keepFocus(() => {
     document.body.classList.toggle("playing", overview);
     document.body.classList.toggle("overview", overview);
-    if (served?.cluster.present) loaded?.views.live(app)?.drawOverview(served);
+    if (served?.cluster.present) liveViews(app)?.drawOverview(served);
     if (!overview) panels();
     surroundings();
   });
-  loaded?.app.comparison.follow();
+  app.comparison.follow();
   diagram.resize();
   drawCluster();
-  loaded?.views.strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
-  if (loaded?.app.comparison.open && !staged) second.resize();
+  strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
+  if (app.comparison.open && !staged) second.resize();
   lessons.follow();
-  void loaded?.app.editor.follow();
-  loaded?.views.revealLine();
+  void app.editor.follow();
+  revealLine();
   if (!playing) address.follow();
-  if (!loading && shouldLoadDeferred())
-    loadDeferred().catch(() =>
-      session.toast("Part of the page did not load. Please reload it.", 10_000),
-    );
 }
 
 /** Draws the cluster view. Call it after the panels, which determine how much space it has. */
 function drawCluster(): void {
   const nodes = element("nodes");
   // Reading clientWidth forces a layout, so that condition is tested last.
-  if (!loaded || app.picture !== "cluster" || !nodes.clientWidth)
-    return void render(nothing, nodes);
+  if (app.picture !== "cluster" || !nodes.clientWidth) return void render(nothing, nodes);
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   const { source } = store.run.state;
-  const { views, app: loadedApp } = loaded;
   const picture = () =>
     served && source === "cluster"
-      ? views.live(app)?.livePicture(served, box, pick, drawCluster)
-      : views.clusterPicture(loadedApp, box, pick, drawCluster);
+      ? liveViews(app)?.livePicture(served, box, pick, drawCluster)
+      : clusterPicture(app, box, pick, drawCluster);
   keepFocus(() => render(picture(), nodes));
 }
 
 function panels(): void {
   // The placeholder from index.html stays until the first panel is drawn.
   if (!element("side").hasChildNodes()) element("story").replaceChildren();
-  const compared = loaded?.app.comparison.open ?? false;
+  const compared = app.comparison.open;
   const { describe, parsed } = app.run.state;
   const picture = element("picture");
   picture.classList.toggle("boarded", isSearchAlone(app) || hasOnlyErrors(app));
   picture.classList.toggle("past", describe !== undefined && parsed?.ok === false);
   beneath(store.state.drawer && overlaid());
-  render(loaded?.views.library(loaded.app), element("library"));
+  render(library(app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
-  const pictures = describe && !isSearchAlone(app) ? app.deferred?.pictureChoice() : undefined;
+  const pictures = describe && !isSearchAlone(app) ? pictureChoice(app) : undefined;
   const menus = narrow.matches ? pickers(app) : nothing;
   render(html`${menus}${detailChoice(app)}${pictures}`, element("detail"));
-  render(
-    hasOnlyErrors(app) ? errorBoard(app) : loaded?.views.board(loaded.app),
-    element("board"),
-  );
+  render(hasOnlyErrors(app) ? errorBoard(app) : board(app), element("board"));
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
-  render(loaded?.views.comparison(loaded.app), element("compared"));
+  render(comparison(app), element("compared"));
   const lesson = app.calm ? lessons.here : undefined;
   render(lesson || (app.calm && !store.state.staged) ? now(app) : nothing, element("narration"));
-  render(loaded?.views.tables(app), element("tables"));
+  render(tables(app), element("tables"));
   render(side(), element("side"));
   render(store.state.staged ? stageButtons(app) : transport(app), element("transport"));
 }
@@ -418,12 +401,7 @@ function panels(): void {
 function surroundings(): void {
   render(header(app), element("top"));
   render(toast(), element("toast"));
-  const sheets = loaded && [
-    loaded.views.menu(app),
-    loaded.views.helpSheet(app),
-    loaded.views.newSheet(loaded.app),
-  ];
-  render(html`${sheets}${veil()}`, element("over"));
+  render(html`${menu(app)}${helpSheet(app)}${newSheet(app)}${veil()}`, element("over"));
 }
 
 /** The latest notification, with its buttons. */
@@ -453,8 +431,7 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   if (!hit) return store.run.set({ selection: undefined });
   const { trace } = store.run.state;
   if (hit.is === "event") app.go(hit.event + 1);
-  if (hit.is === "arrow" && loaded?.views.deliverOnClick(loaded.app, trace.message(hit.send)))
-    return;
+  if (hit.is === "arrow" && deliverOnClick(app, trace.message(hit.send))) return;
   if (hit.is === "arrow")
     store.run.set({ selection: { is: "message", message: trace.message(hit.send) } });
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });
@@ -462,7 +439,7 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   // Without a panel beside the picture, the actions are offered in a menu.
   const bare =
     app.calm || ((store.state.staged || innerWidth <= PHONE_WIDTH) && app.picture === "cluster");
-  if (bare && hit.is !== "event") app.deferred?.openMenu(hit, x, y);
+  if (bare && hit.is !== "event") openMenu(app, hit, x, y);
   else show("inspect");
 }
 
@@ -486,15 +463,15 @@ function tabStorage(): Storage | undefined {
 }
 
 /** Attaches pointer handlers to the main diagram and to the diagram of the compared run. */
-function listenPictures({ views, app }: Loaded): void {
-  views.listen(diagram, {
+function listenPictures(): void {
+  listen(diagram, {
     pick,
     hover,
     scrub: (p) => app.go(p),
-    menu: (hit, x, y) => app.deferred?.openMenu(hit, x, y),
-    drawn: (draft) => views.applyDraft(app, draft),
+    menu: (hit, x, y) => openMenu(app, hit, x, y),
+    drawn: (draft) => applyDraft(app, draft),
   });
-  views.listen(second, {
+  listen(second, {
     pick: (hit) => hit?.is === "event" && app.go(app.comparison.positionAt(hit.event)),
     hover: (hit, x, y) => hover(hit, x, y, app.comparison.run),
     scrub: (p) => app.go(app.comparison.positionAt(p - 1)),
@@ -515,6 +492,13 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   });
   new ResizeObserver(drawCluster).observe(element("picture"));
   listenStage(app);
+  listenPictures();
+  listenKeys(app);
+  listenDrops(app);
+  openExercisesAtTheirEnd(app);
+  checkOtherRuns(app);
+  // Only the original's text shows how a shared run was changed. Without it, the page says less.
+  once(() => store.state.reading && /^cites /m.test(session.text), fetchTexts);
   narrow.addEventListener("change", () => store.changed());
   document.querySelector(".skip")!.addEventListener("click", (e) => {
     e.preventDefault(); // following the link would overwrite the run in the URL
@@ -524,30 +508,45 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   store.set({ staged: framed, paths: await paths });
   const asked = location.hash.length > 1;
   if (nodes.length) {
-    const { views } = await loadDeferred();
-    served = await views.addCluster(app, cores);
+    served = await addCluster(app, cores);
     await served.cluster.join(nodes);
   }
   const clustered = served?.cluster.present ?? false;
-  // A lesson does not need the library yet. It does need the code that is loaded after the first
-  // render, so fetch that right away.
+  // A lesson does not need the library yet.
   const isLesson = address.opensLesson(clustered);
-  if (isLesson) void loadDeferred().catch(() => undefined);
-  else await loadLibrary(store);
+  if (!isLesson) await loadLibrary(store);
   await address.open();
   if (clustered && (!asked || store.state.tab === "cluster")) show("cluster");
   fetchAhead(isLesson);
 }
 
+/** Runs an action in the first frame in which a condition holds. */
+function once(holds: () => boolean, action: () => void): void {
+  let done = false;
+  store.onFrame(() => {
+    if (done || !holds()) return;
+    done = true;
+    action();
+  });
+}
+
+function fetchTexts(): void {
+  loadTexts(store).catch(() => undefined);
+}
+
 /** Prefetches the rest of the page, so that it also works offline. */
 function fetchAhead(isLesson: boolean): void {
-  const fetchTexts = () => loadTexts(store).catch(() => undefined);
   // A lesson does not use the library, so that must not delay its picture.
-  if (!isLesson) void fetchTexts();
-  setTimeout(async () => {
+  if (!isLesson) fetchTexts();
+  setTimeout(() => {
     void cacheSite().catch(() => undefined); // a private window may forbid it
-    await import("./editor/editor").catch(() => undefined);
-    void fetchTexts();
+    fetchTexts();
     void Promise.allSettled([import("./export/exports"), import("./learn/ballot-exercise")]);
+    // The editor is large, and only the Workbench has it.
+    once(
+      () => !app.calm,
+      () => void import("./editor/editor").catch(() => undefined),
+    );
+    store.changed();
   }, 3000);
 }

@@ -63,10 +63,6 @@ func BenchmarkPage(b *testing.B) {
 	p = navigate(b, desktop, server.URL, "")
 	ms := eval[float64](p, firstPictureMsJS)
 	f.add("first picture, 9 Mbit/s, a server that packs nothing", seconds(ms), "5 s")
-	require.Eventually(b, func() bool { return server.bytesBeforeEditor.Load() > 0 }, waitLimit,
-		time.Second/10)
-	f.add("bytes until then", fmt.Sprintf("%.1f MB", float64(server.bytesBeforeEditor.Load())/1e6),
-		"2 MB")
 	p.pauseCluster()
 	benchSlowLink(b, &f)
 	benchCluster(b, &f)

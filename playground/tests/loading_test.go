@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"io"
 	"net/http"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -62,30 +60,6 @@ func TestLinkMangledByEmailStillOpens(t *testing.T) {
 			require.Contains(t, p.text(".warnings"), "S2-S3 is read as a single node name")
 		})
 	}
-}
-
-// initialScriptPattern matches the chunks that a script imports statically, and the Workbench's.
-var initialScriptPattern = regexp.MustCompile(
-	`(?:from|import)"\./(chunk-[\w-]+\.js)"|"\./(chunk-workbench-\w+\.js)"`)
-
-// The size includes everything that the Workbench needs for its first diagram, apart from the core
-// and the library, but not the chunks that load afterward.
-func TestInitialPageDownloadIsSmall(t *testing.T) {
-	t.Parallel()
-	var size int
-	names := []string{"index.html", "main.js", "style.css", "worker.js"}
-	for i := 0; i < len(names); i++ {
-		size += len(download(t, names[i], "gzip"))
-		text := string(download(t, names[i], "identity"))
-		for _, found := range initialScriptPattern.FindAllStringSubmatch(text, -1) {
-			if chunk := found[1] + found[2]; !slices.Contains(names, chunk) {
-				names = append(names, chunk)
-			}
-		}
-	}
-	require.Contains(t, strings.Join(names, " "), "chunk-workbench")
-	t.Logf("%d bytes in %d files", size, len(names))
-	require.Less(t, size, 63<<10, "bytes, gzip")
 }
 
 // download returns one of the page's files, as it is sent to a browser that accepts an encoding.

@@ -83,8 +83,7 @@ func TestIframeOpensInPresentationMode(t *testing.T) {
 	p.wait(`frames[0].document.querySelector("#diagram")?.dataset.position === "10" &&
 		frames[0].document.querySelector(".outward")?.href.includes("&at=9")`)
 	eval[bool](p, spyOnCanvasJS+"(frames[0])")
-	// The page handles keys only after the code that follows its first render has loaded.
-	p.wait(`!frames[0].document.body.dispatchEvent(new frames[0].KeyboardEvent("keydown",
+	p.do(`frames[0].document.body.dispatchEvent(new frames[0].KeyboardEvent("keydown",
 		{ key: "PageDown", bubbles: true, cancelable: true }))`)
 	p.wait(`frames[0].document.querySelector("#diagram").dataset.position === "11"`)
 	require.Equal(t, "P1 P2 A1 A2 A3 L1", eval[string](p, paintedNamesJS+"(frames[0])"))

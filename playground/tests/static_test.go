@@ -42,9 +42,6 @@ type staticServer struct {
 	*httptest.Server
 	handler   atomic.Value // http.HandlerFunc
 	bytesSent atomic.Int64 // bytes
-	// bytesBeforeEditor is the number of bytes that were sent before the page requested its editor.
-	// The page does that when it is idle after drawing the first picture.
-	bytesBeforeEditor atomic.Int64
 }
 
 func serveStatic(t testing.TB, dir string, l networkProfile) *staticServer {
@@ -53,10 +50,6 @@ func serveStatic(t testing.TB, dir string, l networkProfile) *staticServer {
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(
 		func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(l.latency)
-			// The page requests these files only after it has drawn its first picture.
-			if strings.HasPrefix(r.URL.Path, "/chunk-editor") || r.URL.Path == "/offline.js" {
-				s.bytesBeforeEditor.CompareAndSwap(0, s.bytesSent.Load())
-			}
 			s.handler.Load().(http.HandlerFunc)(w, r)
 		}))
 	s.Listener = &throttledListener{Listener: s.Listener, profile: l, bytesSent: &s.bytesSent}
@@ -150,20 +143,34 @@ const firstPictureMsJS = `new Promise((seen) => {
 	look();
 })`
 
-// This test counts the bytes needed for the first picture, which determine the load time on any
-// connection. Timing would be unreliable while other tests run, so `make bench-page` measures that
-// instead.
-func TestFirstRenderDownloadsAbout2MBFromAPlainFileServer(t *testing.T) {
-	testenv.Soak(t)
+// awaitPrefetch waits until the page has fetched the files that it asks for when it is idle. A
+// module that the page is importing resolves only after all of its own imports have arrived.
+func (p *tab) awaitPrefetch() {
+	p.t.Helper()
+	for _, name := range []string{"chunk-exports", "chunk-ballot-exercise", "texts.json"} {
+		p.wait(`performance.getEntriesByType("resource").some((e) => e.name.includes("/` + name + `"))`)
+	}
+	eval[bool](p, `Promise.all(performance.getEntriesByType("resource")
+		.filter((e) => e.name.includes("/chunk-")).map((e) => import(e.name))).then(() => true)`)
+}
+
+// The number of bytes determines the load time on any connection. It includes the files that the
+// page prefetches, but not the offline copy, which only a secure context keeps.
+func TestSharedRunFetchesUnder2500KBFromAPlainFileServer(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	dir := makeSite(t)
-	for fragment, limit := range map[string]int64{"": 2 << 20, "#learn": 2_200_000} {
+	for _, fragment := range []string{linkOf(t, []byte(twoProposers)), "#learn"} {
 		server := serveStatic(t, dir, networkProfile{})
-		eval[float64](navigate(t, desktop, server.URL, fragment), firstPictureMsJS)
-		counted := func() bool { return server.bytesBeforeEditor.Load() > 0 }
-		require.Eventually(t, counted, waitLimit, time.Second/10)
-		t.Logf("%q needs %d bytes", fragment, server.bytesBeforeEditor.Load())
-		require.Less(t, server.bytesBeforeEditor.Load(), limit)
+		insecure := strings.Replace(server.URL, "127.0.0.1", "page.test", 1)
+		p := navigateWith(t, desktop, insecure, fragment, "")
+		eval[float64](p, firstPictureMsJS)
+		p.awaitPrefetch()
+		t.Logf("%.10s needs %d bytes", fragment, server.bytesSent.Load())
+		require.Less(t, server.bytesSent.Load(), int64(2_500_000))
+		for _, request := range p.requested() {
+			require.NotContains(t, request, "chunk-editor")
+		}
 	}
 }
 

@@ -177,7 +177,7 @@ function checks(writer: Writer): TemplateResult {
 function sendButton(app: App): TemplateResult {
   // A standalone page has no link, unless it was given a public URL.
   const hasLink = app.address.base !== "";
-  const send = (): void => (hasLink ? app.copyLink() : app.deferred!.savePage());
+  const send = (): void => (hasLink ? app.copyLink() : app.savePage());
   return html`<button class="solid" ?disabled=${!app.store.state.short} @click=${send}>
     ${icon(hasLink ? "link" : "share")}${hasLink ? "Copy link" : "Save a web page"} for students
   </button>`;

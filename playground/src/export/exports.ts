@@ -25,6 +25,8 @@ const MAX_EDGE_URL_LENGTH = 16_000;
 /** The parts of the page that the exports reproduce. */
 interface Shown {
   sentence(): string;
+  /** Says in plain text how the run differs from its original and from Paxos. */
+  account(): string;
   diagrams(): Painting[];
   footage: (() => Footage) | undefined;
 }
@@ -36,7 +38,7 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
   const hasLink = source !== "cluster";
   const items: [string, () => void][] = [];
   if (hasLink && app.address.base) items.push(["Copy link", () => app.copyLink()]);
-  if (hasLink) items.push([SAVE_PAGE, () => app.deferred!.savePage()]);
+  if (hasLink) items.push([SAVE_PAGE, () => app.savePage()]);
   // Neither another site nor a phone can open a link to this computer.
   if (hasLink && !isLocal(app.address.base))
     items.push(
@@ -53,7 +55,7 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
     );
   items.push(
     ["Save as PNG", () => attempt(app, () => saveScreen(app, shown))],
-    ["Save as SVG", () => saveSVG(app)],
+    ["Save as SVG", () => saveSVG(app, shown)],
     ["Copy as Mermaid", () => attempt(app, copyMermaid)],
   );
   if (source === "text")
@@ -153,12 +155,12 @@ async function saveGoTest(app: App): Promise<void> {
   save(file, `${nameOf(title).replaceAll("-", "_")}_test.go`);
 }
 
-function saveSVG(app: App): void {
+function saveSVG(app: App, shown: Shown): void {
   attempt(app, async () => {
     const link = await linkInPicture(app);
     const { title, about, original } = app.heading;
     const isOriginal = app.run.state.open && !original;
-    const account = isOriginal ? about : `${about} ${app.deferred!.briefAccount()}`;
+    const account = isOriginal ? about : `${about} ${shown.account()}`;
     const drawn = await app.core.svg(link, title, account.trim());
     save(new Blob([drawn], { type: "image/svg+xml" }), `${nameOf(titleOf(app))}.svg`);
   });
@@ -169,7 +171,7 @@ async function saveScreen(app: App, shown: Shown): Promise<void> {
   const picture = app.picture === "cluster" ? await clusterOnScreen() : stacked(shown.diagrams());
   await savePNG(
     picture,
-    { sentence, detail: app.deferred!.briefAccount() },
+    { sentence, detail: shown.account() },
     titleOf(app),
     await linkInPicture(app),
   );

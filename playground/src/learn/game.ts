@@ -4,6 +4,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
+import type { App } from "../app";
 import { Deed } from "../engine/core.gen";
 import type { Trace } from "../model/trace";
 import type { ExploreApp } from "../panels/explore";
@@ -113,6 +114,11 @@ export function openLevel(app: GameApp, level?: Level): void {
   app.openText(next.start);
 }
 
+/** Whether the run is a level of the game. */
+export function isGame({ run }: App): boolean {
+  return parseGame(run.state.text) !== undefined;
+}
+
 /** The game's panel, or undefined if the run is not a level. */
 export function game(app: GameApp): TemplateResult | undefined {
   const { text, verdict, pending } = app.run.state;
@@ -206,7 +212,7 @@ function result(app: GameApp, level: Level, steps: number): TemplateResult {
  */
 function share(app: GameApp, name: string, caption: string, text: string): TemplateResult {
   const link = app.linkTo(text, parseGame(text)?.steps.length ? { at: -1 } : {});
-  return button(name, () => app.deferred!.copyGameLink(caption, link), !link);
+  return button(name, () => app.copyGameLink(caption, link), !link);
 }
 
 const faults: [RegExp, string][] = [

@@ -3,6 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Page } from "../state/course";
+import { ballotExercise } from "./ballot-page";
 import { FIGURE_CLOSED, FIGURE_READY, FRAME_PREFIX } from "./figure-frame";
 import { move, startOver } from "./lesson-page";
 import { marked } from "./markup";
@@ -32,7 +33,7 @@ export function lessonFigure(app: App, page: Page): TemplateResult {
 function task(app: App, page: Page): TemplateResult {
   const { broken } = app.run.state;
   if (broken) return html`<p class="bad" role="alert">The figure cannot run: ${broken}</p>`;
-  if (app.lessons.exercise) return app.deferred!.exercise();
+  if (app.lessons.exercise) return ballotExercise(app);
   const mistake = app.lessons.shownMistake;
   if (mistake) return html`<p>This run shows a wrong answer: <i>${marked(mistake.text)}</i></p>`;
   const instruction = move(app, page);

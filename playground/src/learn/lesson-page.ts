@@ -7,6 +7,7 @@ import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { type Answer, inCourse, type Page, type Place } from "../state/course";
 import { icon } from "../ui/icons";
+import { ballotExercise } from "./ballot-page";
 import { contents, showOtherPaths } from "./contents";
 import { isFigure } from "./figure-frame";
 import { marked, paragraphs } from "./markup";
@@ -43,7 +44,7 @@ export function heading(app: App, here: Place): TemplateResult {
 }
 
 export function question(app: App, page: Page): TemplateResult | typeof nothing {
-  if (app.lessons.exercise) return app.deferred!.exercise();
+  if (app.lessons.exercise) return ballotExercise(app);
   const { question } = page;
   if (!question) return nothing;
   return html`<p id="question" class="question ${app.lessons.asking ? "prompt" : ""}"
@@ -100,7 +101,7 @@ export function move(app: App, page: Page): TemplateResult | typeof nothing {
   return html`<p class="do prompt" role="status">
       ${icon("hand")}<span>${marked(page.do)}</span>
     </p>
-    <button class="skip" @click=${() => app.deferred?.openMessageList()}>Choose a message</button>`;
+    <button class="skip" @click=${() => app.openMessageList()}>Choose a message</button>`;
 }
 
 export function startOver({ lessons }: App, page: Page): void {
@@ -158,7 +159,7 @@ function turns(app: App, here: Place): TemplateResult {
       ${begun ? aid("Start over", () => lessons.restart()) : nothing}
       ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
       ${app.store.state.writing ? nothing : workbenchButton(app)}
-      ${inCourse(here) ? aid("Play the game “Break it”", () => app.deferred!.openGame()) : nothing}
+      ${inCourse(here) ? aid("Play the game “Break it”", () => app.openGame()) : nothing}
       ${last && path === lessons.paths[0] ? aid("Find the rules in the code", showCode) : nothing}
     </p>
     ${alone ? nothing : contents(app, here)}

@@ -6,15 +6,12 @@ import type { Entry } from "../state/store";
 
 /**
  * Renders links to related library scenarios: those that fix the failure shown by the open
- * scenario, and those whose failure it fixes. An edited scenario may no longer do what its title
- * says, so it gets only a link to its original.
+ * scenario, and those whose failure it fixes.
  */
 export function relatedLinks(app: App): TemplateResult | typeof nothing {
   const { open } = app.run.state;
   const { library: all } = app.store.state;
   const here = all.find((e) => e.id === open);
-  const changed = open ? undefined : app.deferred?.origin();
-  if (changed) return html`<p class="rungs">${changed}</p>`;
   if (!here || here.next.length + here.previous.length === 0) return nothing;
   return html`<p class="rungs">
     ${repairLinks(app, "Fixed in", here.next)} ${repairLinks(app, "Fixes", here.previous)}

@@ -1,4 +1,4 @@
-// The progress and the figures of each search in full. The first render does not need them.
+// The progress and the figures of each search in full.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";

@@ -50,7 +50,7 @@ function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
       button("Stop", "End the search", () => search.stop()),
     );
   if (typeof result === "string") return html`<p class="bad">The search failed: ${result}.</p>`;
-  const copyLink = () => app.deferred!.copySearchLink(scenario);
+  const copyLink = () => app.copySearchLink(scenario);
   return outcome(app, result, copyLink, result.stopped ? retry : nothing);
 }
 

@@ -13,7 +13,7 @@ import {
 } from "../model/rule-changes";
 import { optionOwner, type Settings, type Sizes } from "../model/settings";
 import type { Counterexamples } from "../state/counterexamples";
-import { canStep, canStepProposers, type Experiment } from "../state/experiment";
+import { canStep, canStepProposers } from "../state/experiment";
 import type { SettingsSearch } from "../state/settings-search";
 import { type ExploreApp, questionLine } from "./explore";
 import { placePopover } from "./nodes";
@@ -21,7 +21,6 @@ import { capital } from "./search-results";
 
 /** The app, with the form of settings. */
 export interface SettingsApp extends ExploreApp {
-  experiment: Experiment;
   settingsSearch: SettingsSearch;
   counterexamples: Counterexamples;
 }

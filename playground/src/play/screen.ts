@@ -28,8 +28,8 @@ const TOAST_MS = 6000;
 const OFFER_MS = 10_000;
 
 /**
- * Replaces the page with the Play screen, and starts its cluster. The deferred styles must have
- * loaded. `opening` is the recorded first frame, if the address opens a new cluster.
+ * Replaces the page with the Play screen, and starts its cluster. `opening` is the recorded first
+ * frame, if the address opens a new cluster.
  */
 export async function startPlay(
   core: Core,

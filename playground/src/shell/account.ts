@@ -20,7 +20,6 @@ import { type Heading, trustedHeading } from "../state/origin";
 import { changesFrom } from "./changes";
 import { isExercise, isSolved } from "./exercise";
 import { areInherited, failuresOf, plainExpectations } from "./expectations";
-import { isFromLibrary } from "./heading";
 import { isOwnRun } from "./moves";
 
 /** The longest time that playing up to the outcome takes. */
@@ -87,6 +86,11 @@ export function rules(app: App): Part {
   if (!all.length) return nothing;
   return html`<p class="deviations"><b>${rulesTitle(app.run.state.describe!)}:</b>
     ${all.join(" ")}</p>`;
+}
+
+/** Whether the run is a library scenario, or was made from one. */
+export function isFromLibrary(app: App): boolean {
+  return app.run.state.open !== "" || app.heading.fromLibrary === true;
 }
 
 /** Whether the run is a library scenario as its author wrote it. */

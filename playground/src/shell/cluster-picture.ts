@@ -14,9 +14,11 @@ import { clusterAt } from "../model/run-cluster";
 import { hasSlowDisks } from "../model/slow-disks";
 import type { Trace } from "../model/trace";
 import { hasAccount } from "../model/trace-account";
+import type { SettingsApp } from "../panels/settings-form";
 import type { Picture } from "../state/store";
 import { hidesDisks, wordedRows } from "./lesson-look";
 import { isOpenEnded } from "./moves";
+import { fading } from "./reading";
 
 /** The most lines of state that a node shows, unless a lesson specifies the rows. */
 const MAX_ROWS = 3;
@@ -29,7 +31,7 @@ const snapshotsOf = new WeakMap<Trace, Snapshots>();
 
 /** Draws the cluster at the playhead. The core answers a moment later, and `redraw` is called. */
 export function clusterPicture(
-  app: DiagramsApp,
+  app: DiagramsApp & SettingsApp,
   box: Size,
   pick: OnPick,
   redraw: () => void,
@@ -50,14 +52,14 @@ export function clusterPicture(
 
 /** Returns the cluster at any moment of the open run, as the screen would show it. */
 export async function clusterAtMoment(
-  app: App,
+  app: SettingsApp,
   position: number,
   playhead: number,
 ): Promise<Cluster> {
   return compose(app, await app.core.snapshot(position), playhead);
 }
 
-function compose(app: App, snapshot: Snapshot, playhead: number): Cluster {
+function compose(app: SettingsApp, snapshot: Snapshot, playhead: number): Cluster {
   const { narrator, table, state } = app.run;
   const cluster = clusterAt({
     snapshot,
@@ -66,7 +68,7 @@ function compose(app: App, snapshot: Snapshot, playhead: number): Cluster {
     layout: state.layout!,
     cells: table.at(snapshot.events),
     rows: rowsShown(app),
-    fading: app.deferred?.fading(),
+    fading: fading(app),
   });
   for (const [n, node] of cluster.nodes.entries()) node.hidden = state.hidden.includes(n);
   cluster.syncsByHand = hasSlowDisks(state.text) && isOpenEnded(app);

@@ -8,7 +8,7 @@ import type { ClusterApp } from "../live/cluster";
 import { move, type Unit } from "../model/navigation";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
-import { closeMenu, openMessageList } from "./menu";
+import { closeMenu } from "./menu";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
 
 const list: [string[], string][] = [
@@ -108,7 +108,7 @@ function handleKey(app: App, e: KeyboardEvent): boolean {
     "-": () => app.player.faster(-1),
     n: () => turn(app, 1),
     b: () => turn(app, -1),
-    m: () => openMessageList(app),
+    m: () => app.openMessageList(),
     "?": () => openHelp(app),
     p: () => enterStage(app),
     P: () => enterStage(app),

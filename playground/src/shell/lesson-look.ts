@@ -5,7 +5,7 @@ import type { App } from "../app";
 import { hasBallots } from "../model/reasons";
 import { ballotBoard } from "../panels/ballots";
 import { isSearchAlone } from "../panels/search-results";
-import { isFromLibrary } from "./heading";
+import { isFromLibrary } from "./account";
 import { isOpenEnded } from "./moves";
 
 const ROWS = [

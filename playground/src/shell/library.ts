@@ -12,10 +12,10 @@ import { places } from "../state/course";
 import type { Entry } from "../state/store";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
-import type { LoadedApp } from "./deferred";
+import type { FullApp } from "./features";
 import { myRuns } from "./my-runs";
 
-export function library(app: LoadedApp): TemplateResult {
+export function library(app: FullApp): TemplateResult {
   const { searchText, library: all, libraryDocument } = app.store.state;
   const searching = searchText.trim() !== "";
   // The list is long, and does not depend on the playhead.
@@ -54,36 +54,36 @@ export function library(app: LoadedApp): TemplateResult {
  * Returns the scenarios from the paper or lecture that the user has selected, or all scenarios if
  * none is selected. They are in the order of their documents.
  */
-function filtered(app: LoadedApp): Entry[] {
+function filtered(app: FullApp): Entry[] {
   const { library: all, libraryDocument } = app.store.state;
   return libraryDocument ? all.filter((e) => e.document === libraryDocument) : all;
 }
 
 /** The results for the search field, or undefined if it is empty. */
-function search(app: LoadedApp): Results | undefined {
+function search(app: FullApp): Results | undefined {
   const { searchText, libraryDocument, paths } = app.store.state;
   // The lessons belong to no paper or lecture.
   const lessons = libraryDocument ? [] : places(paths);
   return searchText.trim() ? find([...filtered(app), ...lessons], searchText) : undefined;
 }
 
-function openBest(app: LoadedApp): void {
+function openBest(app: FullApp): void {
   const best = search(app)?.found[0];
   if (best) openItem(app, best);
 }
 
-function openItem(app: LoadedApp, found: Item): void {
+function openItem(app: FullApp, found: Item): void {
   if (!isLesson(found)) return app.openEntry(found);
   if (overlaid()) app.openDrawer(false);
   app.lessons.open(found);
 }
 
-function openGame(app: LoadedApp): void {
+function openGame(app: FullApp): void {
   if (overlaid()) app.openDrawer(false);
   openLevel(app);
 }
 
-function documentFilter(app: LoadedApp): TemplateResult | typeof nothing {
+function documentFilter(app: FullApp): TemplateResult | typeof nothing {
   const { library: all, libraryDocument } = app.store.state;
   if (!all.length) return nothing;
   const choices = new Map([["", "All sources, by topic"]]);
@@ -101,7 +101,7 @@ function documentFilter(app: LoadedApp): TemplateResult | typeof nothing {
   </label>`;
 }
 
-function scenarios(app: LoadedApp, results: Results | undefined): unknown {
+function scenarios(app: FullApp, results: Results | undefined): unknown {
   const entries = filtered(app);
   const { libraryDocument } = app.store.state;
   if (!isListed) return html`<p class="quiet">Loading…</p>`;
@@ -127,7 +127,7 @@ function status({ found, matchesAll }: Results, document: string): string {
 }
 
 /** A topic, which is expanded while it contains the open scenario. */
-function topic(app: LoadedApp, title: string, entries: Entry[]): TemplateResult {
+function topic(app: FullApp, title: string, entries: Entry[]): TemplateResult {
   return html`<details ?open=${entries.some((e) => e.id === app.run.state.open)}>
     <summary>
       <h2>${title}</h2>
@@ -139,14 +139,14 @@ function topic(app: LoadedApp, title: string, entries: Entry[]): TemplateResult 
   </details>`;
 }
 
-function section(app: LoadedApp, heading: string, entries: Entry[]): TemplateResult {
+function section(app: FullApp, heading: string, entries: Entry[]): TemplateResult {
   return html`<h2>${heading}</h2>
     <ul>
       ${entries.map((e) => item(app, e))}
     </ul>`;
 }
 
-function item(app: LoadedApp, e: Item): TemplateResult {
+function item(app: FullApp, e: Item): TemplateResult {
   const [label, title, current] = isLesson(e)
     ? ["Lesson", e.page.title, e.page === app.lessons.here?.page]
     : [e.id, e.title, e.id === app.run.state.open];

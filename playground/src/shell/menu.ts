@@ -5,6 +5,7 @@ import type { App } from "../app";
 import type { Hit } from "../diagram/scene";
 import { Deed } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
+import { type GameApp, nodeMoves } from "../learn/game";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { isolationItems, linkItems } from "../panels/faults";
 import type { Menu } from "../state/store";
@@ -18,7 +19,7 @@ const DELAY_MS = 50;
 
 type Offer = Pick<Menu, "title" | "items">;
 
-export function openMenu(app: App, hit: Hit, x: number, y: number): void {
+export function openMenu(app: GameApp, hit: Hit, x: number, y: number): void {
   const offer = offerFor(app, hit);
   if (offer) app.store.set({ menu: { x, y, ...offer, from: document.activeElement } });
 }
@@ -27,7 +28,7 @@ export function openMenu(app: App, hit: Hit, x: number, y: number): void {
 const LISTED = 40;
 
 /** Lists the undelivered messages, for keyboard users. Choosing one opens its context menu. */
-export function openMessageList(app: App): void {
+export function openMessageList(app: GameApp): void {
   const { layout, position } = app.run.state;
   const { narrator } = app.run;
   if (!layout || !narrator) return;
@@ -68,7 +69,7 @@ export function closeMenu(app: App): boolean {
   return true;
 }
 
-function offerFor(app: App, hit: Hit): Offer | undefined {
+function offerFor(app: GameApp, hit: Hit): Offer | undefined {
   const { trace } = app.run.state;
   const narrator = app.run.narrator;
   if (!narrator) return undefined;
@@ -106,11 +107,11 @@ function offerFor(app: App, hit: Hit): Offer | undefined {
   };
 }
 
-function nodeItems(app: App, node: number): Offer | undefined {
+function nodeItems(app: GameApp, node: number): Offer | undefined {
   const { trace, position, describe } = app.run.state;
   const narrator = app.run.narrator;
   if (!narrator || !describe?.nodes[node]) return undefined;
-  const moves = app.deferred?.nodeMoves(describe.nodes[node].name);
+  const moves = nodeMoves(app, describe.nodes[node].name);
   if (moves)
     return moves.length ? { title: () => narrator.title(node), items: moves } : undefined;
   const act = (deed: Deed) => () => actOnNode(app, deed, node);

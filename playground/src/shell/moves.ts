@@ -3,6 +3,7 @@
 
 import type { App } from "../app";
 import { Deed } from "../engine/core.gen";
+import type { GameApp } from "../learn/game";
 import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
 import { eventForAction, messageEvents, startOfStep } from "../model/navigation";
@@ -63,7 +64,7 @@ export function enqueue(app: App, action: () => Promise<void>): void {
 }
 
 async function settled(app: App): Promise<void> {
-  while (!app.run.isSettled || app.deferred!.isChangingSettings())
+  while (!app.run.isSettled || app.experiment.waiting > 0)
     await new Promise(requestAnimationFrame);
 }
 
@@ -204,6 +205,15 @@ export function delayBy(app: App, message: number, ms: number): void {
     );
     await add(app, step, event, await withoutDelivery(app.run.state, app.core, message));
   });
+}
+
+/** Delivers a clicked message in the game or in a run being built, and returns whether it did. */
+export function deliverOnClick(app: GameApp, message: number): boolean {
+  // The diagram also shows the messages that have already arrived.
+  if (!isBuilding(app) || messageEvents(app.run.state.trace, message).ended >= 0)
+    return app.game.deliver(message);
+  deliver(app, [message]);
+  return true;
 }
 
 /** Delivers messages at the end of a run that the visitor is building, as one action. */

@@ -10,7 +10,6 @@ import { hasSlowDisks, unsyncedNodes } from "../model/slow-disks";
 import type { SettingsApp } from "../panels/settings-form";
 import { icon } from "../ui/icons";
 import { isExercise, isSolved } from "./exercise";
-import { openMessageList } from "./menu";
 import {
   addStep,
   deliver,
@@ -63,7 +62,7 @@ export function nextMoves(app: App): TemplateResult {
 export function invitation(app: App): TemplateResult {
   const list = (name: string) =>
     html`<button class="jump" aria-haspopup="menu"
-      @click=${() => openMessageList(app)}>${name}</button>`;
+      @click=${() => app.openMessageList()}>${name}</button>`;
   if (isBuilding(app))
     return hint(html`Click a message to deliver only that one, or a node to crash or restart it.
       ${list("Delay or drop a message")}`);

@@ -7,6 +7,7 @@ import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { Flag, Kind } from "../engine/core.gen";
 import { addressOf } from "../engine/site";
+import { isGame } from "../learn/game";
 import { hasAnswer, withAnswer } from "../model/answer";
 import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import type { Fading } from "../model/faint";
@@ -19,11 +20,10 @@ import { aboutOriginal, changes, ending, moments, oncePerRun, rules } from "./ac
 import { codeLabel } from "./code-label";
 import { isExercise, isSolved } from "./exercise";
 import { areInherited, goalList, progress, unmetExpectations } from "./expectations";
-import { cases, narrow } from "./header";
 import { ballotPanel, looksLikeLesson } from "./lesson-look";
-import { openMessageList } from "./menu";
 import { enqueue, isActing, isBuilding, isNewRun, shortenAnswer, undo } from "./moves";
 import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
+import { cases, narrow } from "./pickers";
 import { askForHeading } from "./run-forms";
 import { runSettings } from "./run-settings";
 
@@ -54,7 +54,7 @@ export function readingPage(app: SettingsApp): TemplateResult {
   // On a phone, the invitation below the picture is not on the first screen.
   const invites = narrow.matches && trace.count > 0 && !app.counterexamples.askedFrom;
   const change = html`<button class="jump"
-    @click=${() => openMessageList(app)}>Change this run</button>`;
+    @click=${() => app.openMessageList()}>Change this run</button>`;
   // An exercise does not offer this, because an edit there can change its opening steps.
   const workbench = html`<button class="act"
     @click=${() => openWorkbench(app)}>Open in the workbench</button>`;
@@ -156,7 +156,7 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
   // A wider screen has this button in its header.
   const copy = html`<button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>`;
   const save = html`<button class="act copy save" ?disabled=${!hasAnswer(session.text)}
-    @click=${app.deferred!.savePage}>Save your answer</button>`;
+    @click=${app.savePage}>Save your answer</button>`;
   // On a phone, the goals have scrolled away by the time that the buttons are in sight.
   const goals = () =>
     html`<p class="tally">${app.run.state.verdict && app.run.isSettled ? progress(app) : noChange}</p>`;
@@ -255,7 +255,7 @@ export function fading(app: SettingsApp): Fading | undefined {
       crowd: narrow.matches ? 5 : 10,
       keeps: resultsOfActions(app),
     };
-  if (app.lessons.here || app.deferred?.isGame()) return undefined;
+  if (app.lessons.here || isGame(app)) return undefined;
   return { undelivered: false, crowd: 20 };
 }
 

@@ -6,9 +6,11 @@ import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
 import { hasAccount } from "../model/trace-account";
 import { ROUTINE } from "../panels/causes";
+import type { SettingsApp } from "../panels/settings-form";
 import { missingFrom } from "../play/safeguards";
+import { briefAccount } from "./account";
+import { captionAt } from "./caption";
 import { clusterAtMoment } from "./cluster-picture";
-import { captionAt } from "./summary";
 
 /** A clip moves along the diagram's time axis more slowly than playback, so that it can be read. */
 const PIXELS_PER_MS = 0.07;
@@ -17,10 +19,11 @@ const PIXELS_PER_MS = 0.07;
 const CAPTION_STEPS = 20;
 
 /** Opens the Share menu below a button. The code of the exports is fetched on first use. */
-export function share(app: App, button: HTMLElement): void {
+export function share(app: SettingsApp, button: HTMLElement): void {
   app.player.stop(); // share the moment at which the button was pressed
   const shown = {
     sentence: () => sentenceOnScreen(app),
+    account: () => briefAccount(app),
     diagrams: () => diagrams(app),
     // A clip shows the cluster view, which a trace with an account does not have.
     footage: hasAccount(app.run.state.trace) ? undefined : () => footage(app),
@@ -41,7 +44,7 @@ function diagrams(app: App): Painting[] {
   return app.scenes().map((scene) => ({ ...scene.view, paint: (c) => paint(c, scene) }));
 }
 
-function footage(app: App): Footage {
+function footage(app: SettingsApp): Footage {
   const { layout, describe, trace, position: last } = app.run.state;
   if (!layout || !describe) throw new Error("there is no run");
   const end = layout.playhead(last);

@@ -4,12 +4,17 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { lessonSlide } from "../learn/lesson-slide";
+import { stepLesson } from "../learn/lesson-steps";
 import { time, withFullStop } from "../model/narration";
 import { move } from "../model/navigation";
 import { framed, isLocal } from "../state/screens";
 import { icon } from "../ui/icons";
+import { briefAccount, oncePerRun } from "./account";
+import { explained } from "./caption";
+import { pictureChoice } from "./cluster-picture";
+import { codeLabel } from "./code-label";
 import { button, slider } from "./playback";
-import { explained } from "./summary";
 
 /** How long the presentation buttons stay visible after the pointer has moved. */
 const BUTTONS_MS = 2500;
@@ -71,7 +76,7 @@ export function pressOnStage(app: App, e: KeyboardEvent): boolean {
 }
 
 function step(app: App, by: 1 | -1): void {
-  if (isLecture(app)) return app.deferred?.stepLesson(by);
+  if (isLecture(app)) return stepLesson(app, by);
   const { trace, position } = app.run.state;
   app.go(move(trace, position, by, "event"));
 }
@@ -89,7 +94,7 @@ export function listenStage(app: App): void {
 /** Shows the sentence for the current event or, before the first event, the run's title. */
 export function sentence(app: App): TemplateResult {
   if (isLecture(app))
-    return html`${app.deferred?.lessonSlide(app.lessons.here!)}${framed ? outward(app) : nothing}`;
+    return html`${lessonSlide(app, app.lessons.here!)}${framed ? outward(app) : nothing}`;
   const { trace, position, playing, broken, errors } = app.run.state;
   const { narrator } = app.run;
   const i = position - 1;
@@ -109,7 +114,7 @@ export function sentence(app: App): TemplateResult {
           : nothing
     }
     ${framed ? outward(app) : nothing}
-    ${app.deferred?.stageAccount()}`;
+    <small class="account">${codeLabel(app)} ${oncePerRun(app, briefAccount)}</small>`;
 }
 
 /** The link that opens an embedded run in the full page, in a new tab. */
@@ -143,7 +148,7 @@ export function stageButtons(app: App): TemplateResult {
     </div>
     ${slider(app)}
     <output class="count" aria-live="off">${position}<span> / ${trace.count}</span></output>
-    ${app.deferred?.pictureChoice()}
+    ${pictureChoice(app)}
     ${hasCode ? button(none, "code", "QR code", () => void showQR(app), "") : nothing}
     ${
       document.fullscreenEnabled && !document.fullscreenElement

@@ -16,10 +16,11 @@ import {
   positionOf,
   withQuotes,
 } from "../model/trace-account";
+import type { CompareApp } from "../panels/compare";
 import { withCodeSpans } from "../panels/placeholder";
 import type { Heading } from "../state/origin";
 import { oncePerRun, revealPicture } from "./account";
-import { openWorkbench, scrollToTop } from "./reading";
+import { leaveButton, openWorkbench, scrollToTop } from "./reading";
 
 /** Shows the account of a trace that has just been opened, if it has one. */
 export function showAccount(app: App): void {
@@ -33,20 +34,19 @@ export function showAccount(app: App): void {
 export const ACCOUNT_TITLE = "What happened in the cluster";
 
 /** Returns the heading of a trace from a file or a link. */
-export function traceHeading(app: App, written: Heading): Heading | undefined {
-  const { source, trace } = app.run.state;
-  if (source !== "file") return undefined;
+export function traceHeading(app: App, written: Heading): Heading {
+  const { trace } = app.run.state;
   // A dropped file keeps its name, whereas a link has none of its own.
   const isUnnamed = written.title === "Shared trace";
   return isUnnamed && hasAccount(trace) ? { title: ACCOUNT_TITLE, about: "" } : written;
 }
 
 /** Renders the text that goes with a trace or the live cluster, in or outside the Workbench. */
-export function tracePage(app: App, header: () => unknown): TemplateResult {
+export function tracePage(app: CompareApp, header: () => unknown): TemplateResult {
   const { trace, source } = app.run.state;
   const account = source === "file" ? accountOf(trace) : [];
   if (!account.length) return html`${header()}`;
-  if (!app.store.state.reading) return html`${app.deferred!.leaveButton()}${header()}`;
+  if (!app.store.state.reading) return html`${leaveButton(app)}${header()}`;
 
   return html`<div class="introduction">
       <p class="trail">A trace of a cluster</p>

@@ -4,6 +4,7 @@
 import { pageCores } from "../engine/cores";
 import { encode, encodeTrace, withChecksum } from "../engine/link";
 import type { WebPage } from "../export/web-page";
+import { isGame } from "../learn/game";
 import { unmarked } from "../learn/markup";
 import { extentOf } from "../live/extent";
 import { sensitiveNotice } from "../model/sensitive";
@@ -38,7 +39,7 @@ export async function displayedPage(app: SettingsApp): Promise<WebPage> {
   if (here && short) return lessonPage(fragment, writing ? place(here.path, 0)! : here);
   if (app.run.state.source === "text" && app.experiment.current?.isSearch)
     return { fragment, ...searchPreview(app) };
-  if (app.deferred!.isGame()) return gamePage(fragment, app.heading.title);
+  if (isGame(app)) return gamePage(fragment, app.heading.title);
   return runPage(app, fragment);
 }
 

@@ -4,12 +4,11 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { siteSetting } from "../state/screens";
 import styles from "./about.css";
 import { Dialog } from "./dialog";
-import { adoptStyles, loadStyles } from "./styles";
+import { adoptStyles } from "./styles";
 
 adoptStyles(styles);
 
-export async function openAbout(): Promise<void> {
-  await loadStyles();
+export function openAbout(): void {
   // A second click can arrive while this code is being fetched.
   if (!document.querySelector(".about-synod")) new Dialog("About Synod", about(), "about-synod");
 }
