@@ -70,9 +70,7 @@ func (r *Reporter) collectConditions(s *Status) (set health.Set) {
 
 func (r *Reporter) lagConditions(s *Status) (set health.Set) {
 	set.AddIf(s.Ready && !r.urgentFacts.CaughtUp, health.Starting)
-	// Every node is briefly behind after it starts, so only a lag that persists is a trouble.
-	set.AddIf(s.Leader != paxos.NoNode && r.loopTurn.Now-r.replicationLag.caughtUpAt >
-		r.replicationLag.scaleByElectionTimeout(maxHealthyLag), health.FarBehind)
+	set.AddIf(s.Leader != paxos.NoNode && r.replicationLag.isFarBehind(), health.FarBehind)
 	// Some commands wait for the disk before they are applied. The machine is not to blame then.
 	set.AddIf(s.Stuck && !s.Stalled && !r.storage.Space.Full(), health.MachineStuck)
 	set.AddIf(s.Ready && s.Behind && len(set) == 0, health.CatchingUp)

@@ -20,7 +20,11 @@ type lagTracker struct {
 	targetSlot      paxos.Slot // the highest slot that any peer had reported as chosen
 	targetSetAt     paxos.Time // when targetSlot was set
 	targetConfirmed bool       // a leader had confirmed a read when targetSlot was set
-	caughtUpAt      paxos.Time // when it last kept up, or the process started
+
+	// behindFor is how long the node has been behind since it last kept up. It counts only the time
+	// in which a leader was known, because nobody can catch up without one.
+	behindFor paxos.Time
+	ledAt     paxos.Time // the time of the last call of countLag if a leader was known, or else 0
 }
 
 // update updates the lag. This node knows the log to be chosen up to slot own, and the most
@@ -41,9 +45,26 @@ func (t *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed b
 	case took > t.scaleByElectionTimeout(maxHealthyLag):
 		t.caughtUp = false
 	}
-	if t.caughtUp {
-		t.caughtUpAt = now
+}
+
+// countLag adds the time since its last call to the lag. Call it after update.
+func (t *lagTracker) countLag(now paxos.Time, hasLeader bool) {
+	switch {
+	case t.caughtUp:
+		t.behindFor = 0
+	case t.ledAt != 0:
+		t.behindFor += now - t.ledAt
 	}
+
+	t.ledAt = 0
+	if hasLeader {
+		t.ledAt = now
+	}
+}
+
+// isFarBehind reports a lag that persists. Every node is briefly behind after it starts.
+func (t *lagTracker) isFarBehind() bool {
+	return t.behindFor > t.scaleByElectionTimeout(maxHealthyLag)
 }
 
 func (t *lagTracker) scaleByElectionTimeout(limit paxos.Time) paxos.Time {

@@ -30,3 +30,26 @@ func TestLagStatusTracksCatchingUpAndFallingBehind(t *testing.T) {
 		require.Equal(t, step.current, g.caughtUp, "step %d", i)
 	}
 }
+
+func TestTimeWithoutALeaderIsNotLag(t *testing.T) {
+	var g lagTracker
+	var now paxos.Time
+	stayBehind := func(d time.Duration, hasLeader bool) {
+		for end := now + paxos.Time(d); now < end; now += paxos.Time(100 * time.Millisecond) {
+			g.update(now, 0, 0, false)
+			g.countLag(now, hasLeader)
+		}
+	}
+
+	stayBehind(time.Minute, false)
+	stayBehind(2*time.Second, true)
+	require.False(t, g.isFarBehind())
+
+	stayBehind(time.Minute, false)
+	stayBehind(2*time.Second, true)
+	require.True(t, g.isFarBehind(), "an election does not forgive the lag before it")
+
+	g.update(now, 0, 0, true)
+	g.countLag(now, true)
+	require.False(t, g.isFarBehind())
+}

@@ -200,6 +200,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 		s.Term = r.raftTerm.reportedRound
 
 		r.replicationLag.update(r.loopTurn.Now, p.Prefix(), r.peers.LongestPrefix(), in.CaughtUp)
+		r.replicationLag.countLag(r.loopTurn.Now, leader != paxos.NoNode)
 		r.applyLag.update(r.loopTurn.Now, machine.Applied, p.Prefix(), true)
 		r.updateCurrency(s)
 	}
