@@ -495,6 +495,7 @@ func (l *eventLoop) reportStatus() {
 			l.lowSpace.sendCondition(frame.Restores)
 		}
 		l.statusReporter.Report(all) // the members are unknown, so do not save their addresses
+		l.recordConditions()
 		return
 	}
 
@@ -519,12 +520,18 @@ func (l *eventLoop) reportStatus() {
 	s := l.statusReporter.Report(all)
 	l.addressBook.Save(s.Members)
 	l.bootstrap.ReportMembership(s.Members)
-	l.traceEvents.Health(l.replica, all, s.Troubles)
+	l.traceEvents.RecordContacts(l.replica, all)
+	l.recordConditions()
 
 	queued, open, _ := l.proposals.Counts()
 	l.metrics.Copy(queued, open)
 	l.coalescer.Reset()
 	l.storage.SideFiles.Work()
+}
+
+// recordConditions gives the flight recorder the same conditions that `synod status` would get.
+func (l *eventLoop) recordConditions() {
+	l.traceEvents.RecordConditions(l.statusReporter.Health(l.currentTurn.Wall).Conditions)
 }
 
 func (l *eventLoop) receiveFromWitness(from paxos.NodeID, life paxos.Life, f []byte) {

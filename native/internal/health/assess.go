@@ -58,7 +58,7 @@ func (c *Cluster) Assess() Assessment {
 					found.What += "; on this machine, " + m.Error
 				}
 			}
-			if found.Name.kind().Scope != OfCluster {
+			if found.Name.Kind().Scope != OfCluster {
 				found.Node = found.subject(m.Node)
 			}
 			all.Add(found)
@@ -109,7 +109,7 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 
 	for _, own := range m.report().Conditions {
 		// The node has chosen its remedy by its own view, but another node may know a leader.
-		if k := own.Name.kind(); k.WithoutLeader != "" && own.Do == k.WithoutLeader {
+		if k := own.Name.Kind(); k.WithoutLeader != "" && own.Do == k.WithoutLeader {
 			own.Do = k.Do
 		}
 		if (own.Name == NoLeader || own.Name == LeaderUnreachable) && m.refuses(c.Leader) {

@@ -69,7 +69,7 @@ type Condition struct {
 
 // New returns a condition with the sentence and the remedy from the table.
 func (n Name) New() Condition {
-	k := n.kind()
+	k := n.Kind()
 	return Condition{Name: n, Severity: k.Severity, What: k.What, Do: k.Do}
 }
 
@@ -95,7 +95,7 @@ func (c Condition) About(node paxos.NodeID) Condition {
 // At completes the remedy of a condition that a node reports. It fills in the node's number, and
 // withdraws advice that cannot work without a leader.
 func (c Condition) At(reporter paxos.NodeID, hasLeader bool) Condition {
-	if k := c.Name.kind(); !hasLeader && k.WithoutLeader != "" && c.Do == k.Do {
+	if k := c.Name.Kind(); !hasLeader && k.WithoutLeader != "" && c.Do == k.Do {
 		c.Do = k.WithoutLeader
 	}
 	c.Do = strings.ReplaceAll(c.Do, " NODE", fmt.Sprint(" ", c.subject(reporter)))
@@ -162,6 +162,11 @@ func (s Set) Failing(checks Check) Set {
 // Problems returns all conditions but the notes.
 func (s Set) Problems() Set { return s.where(func(c Condition) bool { return c.Severity != Note }) }
 
+// Recorded returns the conditions that the flight recorder notes.
+func (s Set) Recorded() Set {
+	return s.where(func(c Condition) bool { return c.Name.Kind().IsRecorded() })
+}
+
 // Lines returns one line for each condition.
 func (s Set) Lines() (lines []string) {
 	for _, c := range s {
@@ -173,7 +178,7 @@ func (s Set) Lines() (lines []string) {
 // OwnNames returns the names of the conditions that concern only the reporting node.
 func (s Set) OwnNames() (names []string) {
 	for _, c := range s {
-		if c.Name.kind().Scope == OfNode && !slices.Contains(names, string(c.Name)) {
+		if c.Name.Kind().Scope == OfNode && !slices.Contains(names, string(c.Name)) {
 			names = append(names, string(c.Name))
 		}
 	}
@@ -181,7 +186,7 @@ func (s Set) OwnNames() (names []string) {
 }
 
 func (c Condition) fails(checks Check) bool {
-	return c.Name.kind().Fails&checks != 0
+	return c.Name.Kind().Fails&checks != 0
 }
 
 // where never returns nil, so that the result is a list in JSON.

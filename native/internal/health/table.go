@@ -18,11 +18,17 @@ type Kind struct {
 	Scope    Scope
 	Fails    Check
 	Passes   bool // it normally ends without an operator
-	What, Do string
+	// Unrecorded keeps the condition out of the flight recorder, because the account of a trace
+	// shows the same state from other evidence, as a start, a pause, an outage or a new voter.
+	Unrecorded bool
+	What, Do   string
 	// WithoutLeader replaces a remedy that needs a leader, while there is none. An assessment
 	// recognizes this text in the reports of other releases too, so avoid changing it.
 	WithoutLeader string
 }
+
+// IsRecorded reports whether the flight recorder notes when the condition begins and ends.
+func (k *Kind) IsRecorded() bool { return k.Scope != OfAssessment && !k.Unrecorded }
 
 // Table lists all kinds of conditions.
 var Table []Kind
@@ -42,7 +48,8 @@ var unknownKind = Kind{
 	Do:       "read its /healthz",
 }
 
-func (n Name) kind() *Kind {
+// Kind returns the table's row for a name. A name from a later release gets that of a warning.
+func (n Name) Kind() *Kind {
 	if k := kindsByName[n]; k != nil {
 		return k
 	}
@@ -97,28 +104,31 @@ var (
 		Do:       "start the members, and check their addresses in --peers",
 	})
 	NotReady = define(Kind{
-		Name:     "not_ready",
-		Severity: Critical,
-		Fails:    noService | CaughtUp,
-		Passes:   true,
-		What:     "not ready: this node has not caught up with its cluster yet",
-		Do:       "wait",
+		Name:       "not_ready",
+		Severity:   Critical,
+		Fails:      noService | CaughtUp,
+		Passes:     true,
+		Unrecorded: true,
+		What:       "not ready: this node has not caught up with its cluster yet",
+		Do:         "wait",
 	})
 	Starting = define(Kind{
-		Name:     "starting",
-		Severity: Critical,
-		Fails:    lagging | Unimpaired | GRPC,
-		Passes:   true,
-		What:     "this node has not caught up since it started",
-		Do:       "wait",
+		Name:       "starting",
+		Severity:   Critical,
+		Fails:      lagging | Unimpaired | GRPC,
+		Passes:     true,
+		Unrecorded: true,
+		What:       "this node has not caught up since it started",
+		Do:         "wait",
 	})
 	CatchingUp = define(Kind{
-		Name:     "catching_up",
-		Severity: Critical,
-		Fails:    lagging,
-		Passes:   true,
-		What:     "this node is catching up",
-		Do:       "wait",
+		Name:       "catching_up",
+		Severity:   Critical,
+		Fails:      lagging,
+		Passes:     true,
+		Unrecorded: true,
+		What:       "this node is catching up",
+		Do:         "wait",
 	})
 	FarBehind = define(Kind{
 		Name:     "far_behind",
@@ -136,22 +146,24 @@ var (
 		Do:       "look for a long command, read or restore on this node",
 	})
 	LoopStalled = define(Kind{
-		Name:     "loop_stalled",
-		Severity: Critical,
-		Fails:    Healthz | NotStalled | Dependable,
-		What:     "this node has stopped working",
-		Do:       "restart it",
+		Name:       "loop_stalled",
+		Severity:   Critical,
+		Fails:      Healthz | NotStalled | Dependable,
+		Unrecorded: true,
+		What:       "this node has stopped working",
+		Do:         "restart it",
 	})
 )
 
 // The leader and the network.
 var (
 	NoLeader = define(Kind{
-		Name:     "no_leader",
-		Severity: Critical,
-		Fails:    noService,
-		What:     "no leader is known",
-		Do:       "run `synod status` to see which nodes or links are missing",
+		Name:       "no_leader",
+		Severity:   Critical,
+		Fails:      noService,
+		Unrecorded: true,
+		What:       "no leader is known",
+		Do:         "run `synod status` to see which nodes or links are missing",
 	})
 	LeaderUnreachable = define(Kind{
 		Name:     "leader_unreachable",
@@ -266,19 +278,21 @@ var (
 		WithoutLeader: "restart the node with the directory that replaced it, which a mounted volume may hide; no disk gets a vote without a leader",
 	})
 	DiskReplaced = define(Kind{
-		Name:     "disk_replaced",
-		Severity: Note,
-		Scope:    OfPeer,
-		Passes:   true,
-		What:     "its disk was replaced automatically within the last hour",
-		Do:       "check that its data directory is on the intended volume",
+		Name:       "disk_replaced",
+		Severity:   Note,
+		Scope:      OfPeer,
+		Passes:     true,
+		Unrecorded: true,
+		What:       "its disk was replaced automatically within the last hour",
+		Do:         "check that its data directory is on the intended volume",
 	})
 	MembershipChanging = define(Kind{
-		Name:     "membership_changing",
-		Severity: Note,
-		Passes:   true,
-		What:     "a membership change is in progress",
-		Do:       "stop no node until it has taken effect",
+		Name:       "membership_changing",
+		Severity:   Note,
+		Passes:     true,
+		Unrecorded: true,
+		What:       "a membership change is in progress",
+		Do:         "stop no node until it has taken effect",
 	})
 	RecordMissing = define(Kind{
 		Name:     "record_missing",

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"slices"
 	"strconv"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -19,7 +19,7 @@ import (
 type reportedFaults struct {
 	seenPeers      paxos.NodeSet // the peers seen in this process's messages
 	suspectedPeers paxos.NodeSet
-	healthWarnings []string
+	conditions     health.Set
 }
 
 // recordFault writes an event to the flight recorder, regardless of the rate limit. If kind is
@@ -44,10 +44,13 @@ func (ev *Events) recordFaultLine() {
 
 func (ev *Events) recordNodeStart(again bool) {
 	if again {
-		ev.recordFault(trace.Restart, "", paxos.NoNode)
+		ev.beginJSONLine(trace.Restart)
 	} else {
-		ev.recordFault(trace.Note, events.Starts, paxos.NoNode)
+		ev.beginJSONLine(trace.Note)
+		ev.addTextField(`,"note":`, events.Starts)
 	}
+	ev.addFormatField()
+	ev.recordFaultLine()
 }
 
 // BeginTurn records a pause, if the event loop has not run for much longer than its timer allows.
@@ -81,8 +84,8 @@ func (ev *Events) Stopped(err error) {
 	ev.recordFault(trace.Crash, trace.Vanishes, paxos.NoNode)
 }
 
-// Health records which peers have fallen silent or have come back, and any new health messages.
-func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []string) {
+// RecordContacts records which peers have fallen silent or have come back.
+func (ev *Events) RecordContacts(r *recording.Replica, all []wire.PeerStatus) {
 	if !r.IsOpen() {
 		return
 	}
@@ -105,18 +108,7 @@ func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles [
 		}
 	}
 
-	for _, text := range troubles {
-		if !slices.Contains(f.healthWarnings, text) {
-			ev.recordFault(trace.Note, events.Says+text, paxos.NoNode)
-		}
-	}
-	f.healthWarnings = troubles
-
-	if recorder := ev.flightRecorder; recorder != nil {
-		recorder.noteContacts()
-		// A quiet recorder would discard the lines, so it writes them with its next mark.
-		if recorder.fileLacksState && !recorder.quiet.isQuiet {
-			recorder.eventLines = recorder.appendStandingState(recorder.eventLines)
-		}
+	if ev.flightRecorder != nil {
+		ev.flightRecorder.noteContacts()
 	}
 }

@@ -4,12 +4,10 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/flight"
-	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 const (
@@ -226,28 +224,6 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 	}
 	f.eventFileBytesLeft -= len(p.Bytes)
 	return true
-}
-
-// appendStandingState appends lines that repeat the configuration and the health conditions. Each
-// file gets them, and so does each fetched recording, because the files with the original events
-// are soon deleted. An account would then miss a loss of the quorum, or call a sick cluster calm.
-func (f *Flight) appendStandingState(lines []byte) []byte {
-	if !f.replica.IsOpen() {
-		return lines
-	}
-	f.fileLacksState = false
-
-	ev := f.events
-	era := f.replica.Era()
-	ev.beginConfigureLine(&era, events.Repeated)
-	lines = ev.appendUnnumberedLine(lines)
-
-	for _, text := range ev.reportedFaults.healthWarnings {
-		ev.beginJSONLine(trace.Note)
-		ev.addTextField(`,"note":`, events.StillSays+text)
-		lines = ev.appendUnnumberedLine(lines)
-	}
-	return lines
 }
 
 // beginReplicaInputsFile starts a new file for the replica's recorded inputs. The file begins with

@@ -2,12 +2,13 @@
 // nodes that wrote them.
 //
 // Package trace reads the same lines into a log for diagrams, but drops the heartbeats. This
-// package keeps every line in 48 bytes, because heartbeats are the evidence for who was running,
+// package keeps every line in 56 bytes, because heartbeats are the evidence for who was running,
 // and who heard whom.
 package events
 
 import (
 	"bytes"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -23,10 +24,14 @@ const (
 	// Stops precedes the crash event of a process that ends in an orderly way. If an error has
 	// stopped the node, a colon and that error follow.
 	Stops = "stops"
-	// Says is followed by a health condition that has just begun.
+	// Says is followed by a health condition that has just begun. From format 2 on, the field
+	// "condition" of this note and the next two has its name, and then any node or link that it is
+	// about, as in "link_broken 1>3".
 	Says = "says: "
 	// StillSays is followed by a health condition that persists.
 	StillSays = "still says: "
+	// NoLongerSays is followed by a health condition that has just ended.
+	NoLongerSays = "no longer says: "
 	// Wakes is the first event after the node has not run for a while. Its value is that duration.
 	Wakes = "wakes after a gap of"
 	// Idle marks that the recorder is leaving out heartbeats. Its ballot is the leader's. It is
@@ -35,6 +40,11 @@ const (
 	// Repeated ends the note of a Configure event that only repeats the configuration in a new file.
 	Repeated = ", as before"
 )
+
+// Format is the version of the lines that a recorder writes. It is in the field "format" of a
+// process's first event, and of each repeated configuration. Releases up to 0.11 write format 1,
+// which has no such field. It has only some health conditions, without their names or their ends.
+const Format = 2
 
 // MarkInterval is the time between two Idle marks.
 const MarkInterval = time.Minute
@@ -77,9 +87,15 @@ type Event struct {
 	offset uint32 // of the line in the recording
 	texts  uint32 // 1 + an index into Stream.texts, or 0
 
-	Kind   trace.Kind
-	IsBeat bool  // the message is a heartbeat
-	Peer   uint8 // the other end of a message, or the node that a note is about
+	// Slot holds the low bits of the slot, or of a message's first slot. Slots is their number.
+	Slot  uint32
+	Slots uint16
+
+	Kind     trace.Kind
+	IsBeat   bool  // the message is a heartbeat
+	IsAccept bool  // the message asks for a vote
+	Peer     uint8 // the other end of a message, or the node that a note is about
+	Format   uint8 // 0 if the line does not say
 }
 
 // A Stream holds the events of one node, in the order of its files.
@@ -96,7 +112,7 @@ type Stream struct {
 }
 
 // texts holds the fields that are kept only for notes and configurations.
-type texts struct{ note, value string }
+type texts struct{ note, value, condition string }
 
 // Parse reads the lines of a recording, which it retains. They must be shorter than 4 GiB in all.
 func Parse(lines []byte) *Stream {
@@ -115,22 +131,26 @@ func Parse(lines []byte) *Stream {
 
 func (s *Stream) add(f *fields, offset int) {
 	e := Event{
-		At:     Time(parseNumber(f.At)),
-		Ballot: parseBallot(f.Ballot),
-		Number: uint32(parseNumber(f.Event)),
-		ID:     uint32(parseNumber(f.ID)),
-		Every:  uint32(parseNumber(f.Every)),
-		Kind:   kindsByName[string(f.Kind)],
-		Peer:   parseNode(f.To),
-		IsBeat: string(f.Message) == "beat",
-		offset: uint32(offset),
+		At:       Time(parseNumber(f.At)),
+		Ballot:   parseBallot(f.Ballot),
+		Number:   uint32(parseNumber(f.Event)),
+		ID:       uint32(parseNumber(f.ID)),
+		Every:    uint32(parseNumber(f.Every)),
+		Kind:     kindsByName[string(f.Kind)],
+		Peer:     parseNode(f.To),
+		IsBeat:   string(f.Message) == "beat",
+		IsAccept: string(f.Message) == "accept",
+		Slot:     uint32(parseNumber(f.Slot)),
+		Slots:    uint16(min(max(parseNumber(f.Slots), 1), math.MaxUint16)),
+		Format:   uint8(min(parseNumber(f.Format), math.MaxUint8)),
+		offset:   uint32(offset),
 	}
 
 	switch e.Kind {
 	case trace.Deliver:
 		e.Peer = parseNode(f.From)
 	case trace.Note, trace.Configure:
-		s.texts = append(s.texts, texts{string(f.Note), string(f.Value)})
+		s.texts = append(s.texts, texts{string(f.Note), string(f.Value), string(f.Condition)})
 		e.texts = uint32(len(s.texts))
 	}
 
@@ -162,6 +182,14 @@ func (s *Stream) Value(e *Event) string {
 		return ""
 	}
 	return s.texts[e.texts-1].value
+}
+
+// Condition returns the field "condition" of a note; see Says.
+func (s *Stream) Condition(e *Event) string {
+	if e.texts == 0 {
+		return ""
+	}
+	return s.texts[e.texts-1].condition
 }
 
 // IsMark reports whether an event is an Idle mark.

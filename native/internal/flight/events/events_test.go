@@ -17,7 +17,8 @@ func TestLineIsReadInAnySpelling(t *testing.T) {
 	respelled := `{ "kind": "deliver", "event": 7, "at": 1.7e15, "node": "\u0032", "id": 9, "from": "1", ` +
 		`"to": "2", "message": "beat", "ballot": "3.1.1", "every": 4, "later": {"field": [1]} }` + "\r\n"
 	want := Event{At: 1.7e15, Ballot: Ballot(-trace.Parts(3, 1, 1)), Number: 7, ID: 9, Every: 4,
-		Kind: trace.Deliver, IsBeat: true, Peer: 1}
+		Kind: trace.Deliver, Slots: 1,
+		IsBeat: true, Peer: 1}
 	for _, line := range []string{beatLine, respelled} {
 		s := Parse([]byte(line + "\x00\x00\n{}\n"))
 		require.Equal(t, []Event{want}, s.Events)

@@ -13,18 +13,22 @@ const maxTime = 1 << 53
 
 // fields holds the fields of a line that this package reads.
 type fields struct {
-	At      scalar `json:"at"`
-	Event   scalar `json:"event"`
-	ID      scalar `json:"id"`
-	Every   scalar `json:"every"`
-	Node    scalar `json:"node"`
-	Kind    scalar `json:"kind"`
-	From    scalar `json:"from"`
-	To      scalar `json:"to"`
-	Message scalar `json:"message"`
-	Ballot  scalar `json:"ballot"`
-	Value   scalar `json:"value"`
-	Note    scalar `json:"note"`
+	At        scalar `json:"at"`
+	Event     scalar `json:"event"`
+	ID        scalar `json:"id"`
+	Every     scalar `json:"every"`
+	Node      scalar `json:"node"`
+	Kind      scalar `json:"kind"`
+	From      scalar `json:"from"`
+	To        scalar `json:"to"`
+	Message   scalar `json:"message"`
+	Ballot    scalar `json:"ballot"`
+	Value     scalar `json:"value"`
+	Note      scalar `json:"note"`
+	Slot      scalar `json:"slot"`
+	Slots     scalar `json:"slots"`
+	Format    scalar `json:"format"`
+	Condition scalar `json:"condition"`
 }
 
 // A scalar is the text of a string or a number. It may point into the line.
@@ -135,6 +139,14 @@ func (f *fields) set(key, value []byte) bool {
 		f.Value = value
 	case "note":
 		f.Note = value
+	case "slot":
+		f.Slot = value
+	case "slots":
+		f.Slots = value
+	case "format":
+		f.Format = value
+	case "condition":
+		f.Condition = value
 	default:
 		return !bytes.ContainsFunc(key, unicode.IsUpper)
 	}
@@ -145,6 +157,10 @@ func (f *fields) set(key, value []byte) bool {
 func parseNumber(text []byte) int64 {
 	if n, ok := parseDigits(text); ok {
 		return n
+	}
+	// Most lines lack most fields, and the error below would be allocated for each.
+	if len(text) == 0 {
+		return 0
 	}
 	n, err := strconv.ParseFloat(string(text), 64)
 	if err != nil || !(n > 0 && n < maxTime) {
