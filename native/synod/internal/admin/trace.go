@@ -34,9 +34,9 @@ func TraceCommand() *cobra.Command {
 		Use:   "trace [DIR...]",
 		Short: "Say what happened in the cluster, and save its recent events as a trace",
 		Long: `Merge the flight recorders of all nodes into one trace file and a link, which you can
-open in the web page. The command prints an account of what happened, in plain sentences. The file
-and the link contain that account too. Even if the nodes' clocks differ, no message arrives in the
-trace before it was sent.
+open in the web page. The command draws a timeline, and prints an account of what happened. The
+file and the link contain both. Even if the nodes' clocks differ, no message arrives in the trace
+before it was sent.
 
 The command gets the member list from the node at --endpoint, and fetches a recording from every
 node. For a node that is down, pass its data directory, or a directory with copies of its
@@ -99,9 +99,9 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 
 	var unreachable error
 	if asks {
-		// The directories are all that is left of a cluster that is down.
+		// The directories are all that is left of a cluster that is down, or that refuses us.
 		err := f.fetchRecordings(ctx, origins)
-		if errors.Is(err, remote.ErrNoNode) && len(dirs) > 0 {
+		if err != nil && len(dirs) > 0 {
 			unreachable = fmt.Errorf("the trace covers only the directories, because %w", err)
 		} else if err != nil {
 			return cli.Failed(err)
@@ -160,8 +160,11 @@ func (f *traceFlags) fetchRecordings(ctx context.Context,
 	}
 	first, err := f.connection.QueryNode(ctx, f.endpoint, remote.RequestTimeout)
 	if err != nil {
-		return fmt.Errorf("%s: %s\ntry another node, or pass data directories without --endpoint",
-			f.endpoint, remote.ErrorWithHint(err))
+		advice := "try another node"
+		if len(origins) == 0 {
+			advice += ", or pass data directories"
+		}
+		return fmt.Errorf("%s: %s\n%s", f.endpoint, remote.ErrorWithHint(err), advice)
 	}
 
 	addresses := map[uint8][]string{}
