@@ -2,10 +2,8 @@ package flight
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +11,12 @@ import (
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/health"
 )
+
+const uneventfulEnd = "At the end of the trace, node 1 leads. " +
+	"The recordings contain no lasting silence, slowness or health condition. " +
+	"They do not show whether clients were served."
 
 // failOver lets the cluster run for a while, silences the leader, and elects node 3 a second later.
 func (c *scriptedCluster) failOver() {
@@ -23,12 +26,12 @@ func (c *scriptedCluster) failOver() {
 	c.elect(3)
 }
 
-func TestAccountOfACalmClusterNamesTheLeader(t *testing.T) {
+func TestAccountOfAnUneventfulTraceNamesTheLeaderAndItsOwnLimits(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(time.Minute)
 	require.Equal(t, []string{
 		"The trace covers 2026-03-04, from 10:09:00 to 10:10:00 UTC.",
-		"The cluster is calm: the recordings show no fault, and node 1 leads.",
+		uneventfulEnd,
 	}, c.account(0))
 }
 
@@ -65,10 +68,47 @@ func TestAccountTellsAPauseFromAKillAndACut(t *testing.T) {
 	c.isolate(1, false)
 	c.run(5 * time.Second)
 	require.Equal(t, []string{
-		"10:09:24.0  Node 1, the leader, keeps running, but is cut off from nodes 2 and 3.",
+		"10:09:24.0  Node 1, the leader, keeps running, but loses contact with nodes 2 and 3.",
 		"10:09:25.0  Node 3 leads, after 1.0 s without a working leader.",
 		"10:09:28.0  Node 1 is in contact with nodes 2 and 3 again, and follows node 3.",
 	}, c.account(0)[1:4])
+}
+
+func TestOneWaySilenceNamesItsDirection(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	c.cut[2][3] = true
+	c.run(5 * time.Second)
+	c.cut[2][3] = false
+	c.run(5 * time.Second)
+	require.Equal(t, []string{
+		"10:09:05.0  Node 3 hears nothing from node 2, which keeps running.",
+		"10:09:10.1  Node 3 hears node 2 again.",
+	}, c.account(0)[1:3])
+}
+
+func TestErrorThatStopsANodeIsQuoted(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	c.note(2, "stops: the log is damaged")
+	c.silent[2] = true
+	c.run(5 * time.Second)
+	require.Equal(t, "10:09:05.0  Node 2 stops with the error “the log is damaged”.", c.account(0)[1])
+}
+
+func TestSecondLeaderDiesAfterItsElection(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.silent[1] = true
+	c.run(100 * time.Millisecond)
+	c.elect(2)
+	c.run(100 * time.Millisecond)
+	c.silent[2] = true
+	c.recordings[1].Dead = true
+	c.recordings[2].Dead = true
+	c.run(5 * time.Second)
+	require.Regexp(t, `Node 1, the leader, falls silent.*\n.*Node 2 leads.*\n.*Node 2, the leader, falls silent`,
+		c.accountText())
 }
 
 func TestAccountGivesTheTimeWithoutAQuorum(t *testing.T) {
@@ -105,7 +145,7 @@ func TestNodeWithoutARecordingOnlyFallsSilent(t *testing.T) {
 	require.NotContains(t, string(c.merge(0, 2, 3).Lines()), "prepare", "it would stay in flight")
 }
 
-func TestNewClusterIsCalmWithoutTheRecordingOfItsLeader(t *testing.T) {
+func TestNewClusterIsUneventfulWithoutTheRecordingOfItsLeader(t *testing.T) {
 	c := newScriptedCluster()
 	for node := 2; node <= 3; node++ {
 		c.note(node, "starts")
@@ -117,7 +157,7 @@ func TestNewClusterIsCalmWithoutTheRecordingOfItsLeader(t *testing.T) {
 	require.Equal(t, []string{
 		"10:09:00.0  Nodes 2 and 3 start without any data, as in a new cluster.",
 		"10:09:00.6  Node 1 leads.",
-		"The cluster is calm: the recordings show no fault, and node 1 leads.",
+		uneventfulEnd,
 	}, c.account(0, 2, 3)[1:4])
 }
 
@@ -127,7 +167,7 @@ func TestCopiedRecordingIsNotADeath(t *testing.T) {
 	copied := Recording{Events: slices.Clone(c.recordings[1].Events), Dead: true}
 	c.run(10 * time.Second)
 	c.recordings[1] = copied
-	require.Equal(t, []string{"The cluster is calm: the recordings show no fault, and node 1 leads."},
+	require.Equal(t, []string{uneventfulEnd},
 		c.account(0)[1:])
 	require.NotContains(t, string(c.merge(0).Lines()), "crash")
 }
@@ -180,28 +220,6 @@ func TestPowerCutOfAnIdleClusterIsDatedToAnInterval(t *testing.T) {
 	require.Contains(t, lines, "10:13:10.0  Node 2 leads, after between 59.0 s and 2 min 0 s without a working leader.")
 }
 
-func TestAccountOfAFlappingClusterCountsWhatItCannotList(t *testing.T) {
-	c := newScriptedCluster()
-	c.run(5 * time.Second)
-	const flaps = 40
-	for range flaps {
-		old := c.leader
-		c.isolate(old, true)
-		c.run(time.Second)
-		c.elect(old%3 + 1)
-		c.run(time.Second)
-		c.isolate(old, false)
-		c.run(2 * time.Second)
-	}
-
-	lines := c.account(0)
-	require.Len(t, lines, account.MaxLines)
-	text := strings.Join(lines, "\n")
-	counted, err := strconv.Atoi(regexp.MustCompile(`(\d+) elections`).FindStringSubmatch(text)[1])
-	require.NoError(t, err)
-	require.Equal(t, flaps, counted+strings.Count(text, "leads, after"))
-}
-
 func TestAccountMentionsAFaultFromBeforeItsPeriod(t *testing.T) {
 	c := newScriptedCluster()
 	c.failOver()
@@ -212,16 +230,13 @@ func TestAccountMentionsAFaultFromBeforeItsPeriod(t *testing.T) {
 	require.Equal(t, []string{"At the end of the trace, node 3 leads, and node 1 is silent."}, lines[1:])
 }
 
-func TestAccountListsMembershipAndHealthButNotTheirRepetitions(t *testing.T) {
+func TestAccountListsAChangeOfMembershipButNotItsRepetitions(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(time.Second)
 	c.configure(1, 1, "1 2 3", ", as before")
 	c.run(time.Second)
 	c.configure(1, 2, "1 2 3.2", "")
-	for _, free := range []string{"9 MiB", "8 MiB"} {
-		c.run(20 * time.Second)
-		c.note(2, "says: the disk has only "+free+"\u202e\nleft; free some space")
-	}
+	c.run(time.Second)
 
 	var lines []string
 	for _, line := range AccountOf(c.merge(0).Log) {
@@ -231,13 +246,12 @@ func TestAccountListsMembershipAndHealthButNotTheirRepetitions(t *testing.T) {
 	}
 	require.Equal(t, []string{
 		"10:09:02.0  Node 3 gets its vote back, on a new disk.",
-		"10:09:22.0  Node 2 reports “the disk has only 9 MiB left”.",
 	}, lines)
-	require.Len(t, c.account(0), 4)
+	require.Len(t, c.account(0), 3)
 	require.Equal(t, 1, bytes.Count(c.merge(0).Lines(), []byte(`"configure"`)))
 }
 
-func TestVoterThatWasLostBeforeTheRecordingsIsNotCalm(t *testing.T) {
+func TestVoterThatWasLostBeforeTheRecordingsIsReported(t *testing.T) {
 	c := newScriptedCluster()
 	c.silent[3] = true
 	c.suspects[3] = [4]bool{true, true, true} // in files that have been deleted
@@ -246,21 +260,6 @@ func TestVoterThatWasLostBeforeTheRecordingsIsNotCalm(t *testing.T) {
 	require.Equal(t, "10:09:00.1  Node 3 is already silent.", lines[1])
 	require.Contains(t, lines[3], "The recording of node 3 is missing")
 	require.Contains(t, c.account(10*time.Second, 1, 2)[1], "node 3 is silent")
-}
-
-func TestLastingHealthConditionIsNotCalm(t *testing.T) {
-	for note, want := range map[string]string{"says": "reports", "still says": "still reports"} {
-		c := newScriptedCluster()
-		c.run(time.Second)
-		c.note(2, "says: the disk is full; free some space")
-		c.run(time.Minute)
-		c.note(2, note+": the disk is full; free some space")
-		c.run(time.Second)
-		require.Equal(t, []string{
-			"10:10:01.0  Node 2 " + want + " “the disk is full”.",
-			"At the end of the trace, node 1 leads. The leader has kept working throughout.",
-		}, c.account(10 * time.Second)[1:])
-	}
 }
 
 func TestIncidentAfterAStepOfAClockIsKept(t *testing.T) {
@@ -285,7 +284,7 @@ func TestIncidentAfterAStepOfAClockIsKept(t *testing.T) {
 	}
 }
 
-func TestCopyOfAnIdleNodeThatIsStillHeardIsCalm(t *testing.T) {
+func TestCopyOfAnIdleNodeThatIsStillHeardIsUneventful(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(10 * time.Second)
 	c.idle(time.Minute)
@@ -293,7 +292,7 @@ func TestCopyOfAnIdleNodeThatIsStillHeardIsCalm(t *testing.T) {
 	c.now = c.now.Add(-30 * time.Second)
 	c.run(10 * time.Second)
 	c.recordings[2] = copied
-	require.Equal(t, []string{"The cluster is calm: the recordings show no fault, and node 1 leads."},
+	require.Equal(t, []string{uneventfulEnd},
 		c.account(0)[1:])
 }
 
@@ -314,6 +313,8 @@ func TestLeaderThatIsReplacedAtOnceIsNotTakenForACopy(t *testing.T) {
 func FuzzMergeWritesAReadableTrace(f *testing.F) {
 	c := newScriptedCluster()
 	c.run(600 * time.Millisecond)
+	c.report(2, "says", health.DiskFull)
+	c.command(time.Second)
 	c.note(1, "stops")
 	c.silent[1] = true
 	c.run(1200 * time.Millisecond)
@@ -325,6 +326,8 @@ func FuzzMergeWritesAReadableTrace(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second []byte, isDead bool) {
 		merged := Merge([]*Recording{{Events: first, Dead: isDead}, {Events: second}}, time.Minute)
 		require.LessOrEqual(t, len(AccountOf(merged.Log)), account.MaxLines)
+		_, err := TimelineOf(merged.Log)
+		require.NoError(t, err)
 		require.True(t, slices.IsSortedFunc(merged.Log.Records, func(a, b trace.Record) int {
 			return int(a.At - b.At)
 		}))

@@ -5,12 +5,15 @@ import (
 	"time"
 )
 
-// scriptedCluster writes the recordings of three nodes that only exchange heartbeats, as release
-// 0.10 would write them. The whole-node simulation tests the account with real recorders.
+// scriptedCluster writes the recordings of three nodes that mostly exchange heartbeats. The
+// whole-node simulation tests the account with real recorders.
 type scriptedCluster struct {
 	recordings [4]Recording // by node, from 1
 	now        time.Time
 	skew       [4]time.Duration
+	isOld      [4]bool // the node runs release 0.11
+	slot       int
+	delay      time.Duration // of each heartbeat
 
 	leader, round int
 	silent        [4]bool    // the node is down or paused
@@ -29,6 +32,9 @@ func newScriptedCluster() *scriptedCluster {
 
 func (c *scriptedCluster) record(node int, kind, format string, args ...any) {
 	r := &c.recordings[node]
+	if !c.isOld[node] && (len(r.Events) == 0 || kind == "restart" || kind == "configure") {
+		format += `,"format":2`
+	}
 	r.Events = fmt.Appendf(r.Events, `{"event":%d,"at":%d,"node":"%d","kind":%q%s}`+"\n",
 		c.events[node], c.now.Add(c.skew[node]).UnixMicro(), node, kind, fmt.Sprintf(format, args...))
 	c.events[node]++
@@ -73,7 +79,9 @@ func (c *scriptedCluster) beat(from, to int) {
 	}
 
 	if !c.silent[from] && !c.cut[from][to] {
+		c.now = c.now.Add(c.delay)
 		c.record(to, "deliver", "%s", message)
+		c.now = c.now.Add(-c.delay)
 		c.lastHeard[from][to] = c.now
 	}
 	if isMissed := c.now.Sub(c.lastHeard[from][to]) > time.Second; isMissed != c.suspects[from][to] {

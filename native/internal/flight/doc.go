@@ -9,8 +9,8 @@
 //
 // Up to half of the space keeps older inputs from around elections, faults and the end of the
 // previous process. Sampling never omits an election, a membership change, a start or stop, a lost
-// or restored peer connection, a snapshot from a peer, or a problem that /healthz reports. A node
-// writes its recording every 0.25 s, or within 0.5 s if it has no peers, and at once after an
+// or restored peer connection, a snapshot from a peer, or the beginning or end of a health condition.
+// A node writes its recording every 0.25 s, or within 0.5 s if it has no peers, and at once after an
 // election. In a sample, each command appears with its events on all nodes.
 //
 // Ten seconds after the last command or fault, a node writes only one mark a minute. When something
@@ -21,5 +21,6 @@
 // but a power failure loses whatever the kernel had not written yet. An incomplete last entry is
 // dropped when a file is read.
 //
-// [Merge] also stores an account of the recordings in the trace; see [Line] and package account.
+// [Merge] also stores an account and a timeline in the trace; see [Line], [TimelineOf] and package
+// account.
 package flight

@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // A Trace holds the events of a cluster's nodes, in an order that is consistent with causality.
@@ -19,6 +20,8 @@ type Trace struct {
 	Began   time.Time // wall time of the log's time 0, by the first node's clock
 	Nodes   []Summary // one per recording, in the same order
 	Skipped int       // number of lines that were damaged or did not fit into the log
+	// Timeline is the one that the log stores, or nil if the recordings are empty.
+	Timeline *timeline.Timeline
 }
 
 // A Summary describes one node's contribution to a trace.
@@ -64,7 +67,7 @@ func Reconstruct(recordings []*Recording) (*account.History, []*events.Stream) {
 }
 
 // Merge combines the recordings of different nodes into one trace, ordered by happened-before, and
-// adds an account of it. If span is not 0, Merge keeps only the events that are at most that much
+// adds an account and a timeline. If span is not 0, Merge keeps only the events that are at most that much
 // older than the last one.
 func Merge(recordings []*Recording, span time.Duration) *Trace {
 	history, streams := Reconstruct(recordings)
@@ -101,6 +104,7 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 		}
 	}
 
+	t.Timeline = history.Timeline(since)
 	t.addAccount(lines)
 	return t
 }

@@ -86,7 +86,8 @@ func TimelineOf(log *trace.Log) (*timeline.Timeline, error) {
 	return timeline.Parse(text)
 }
 
-// addAccount stores the lines of an account in the log, each before the events of its moment.
+// addAccount stores the lines of an account in the log, each before the events of its moment. The
+// first one carries the timeline.
 func (t *Trace) addAccount(lines []account.Line) {
 	if len(lines) == 0 {
 		return
@@ -113,6 +114,7 @@ func (t *Trace) addAccount(lines []account.Line) {
 	for _, line := range lines {
 		records = append(records, t.newAccountRecord(line))
 	}
+	records[0].VValue = t.Log.Names.Of(t.Timeline.Encode())
 	t.Log.Records = records
 }
 

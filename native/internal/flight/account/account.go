@@ -1,7 +1,10 @@
-// Package account says in plain sentences what the flight recordings of a cluster show.
+// Package account says in plain sentences what the flight recordings of a cluster show, and lays
+// out the same history as a timeline.
 //
 // It claims only what the recordings show, which rules out some tempting sentences:
 //
+//   - It does not say that a cluster was healthy or kept working. The recordings hold no answers
+//     to clients, and an older release leaves out some conditions.
 //   - It does not say that writes paused. An idle cluster chooses nothing, and a busy one records
 //     only a sample. It reports the time without a working leader or a quorum instead.
 //   - It does not say that a node crashed. A recording also ends if it was copied. A node without a
@@ -12,12 +15,13 @@
 //     ballots in the messages show the leader too.
 //
 // The work has three steps. The first reconstructs the history of the processes (processes.go,
-// endings.go), the links (silences.go), the voters (voters.go) and the leaders (signs.go,
-// leaders.go). The second derives the outages (outages.go) and a list of facts (facts.go, cuts.go,
-// reports.go). The third shortens that list, and adds remarks about the whole period (shorten.go,
-// remarks.go).
+// endings.go), the links (silences.go), the voters (voters.go), the leaders (signs.go, leaders.go),
+// the outages (outages.go), the health conditions (conditions.go) and the commands (slow.go). The
+// second derives a list of facts (facts.go, cuts.go, reports.go). The third shortens that list, and
+// adds remarks about the whole period (fold.go, shorten.go, remarks.go).
 //
-// The whole-node simulation checks each sentence against the faults that it has caused.
+// The timeline comes from the result of the first step (bands.go, layout.go, labels.go). The
+// whole-node simulation checks its bands against the faults that it has caused.
 package account
 
 import (
@@ -63,6 +67,8 @@ type History struct {
 	led        spans
 	leaderless []outage
 	noQuorum   []outage
+	episodes   []*episode
+	commands   []timedCommand
 }
 
 // Reconstruct analyzes the recordings, which must be those of different nodes.
@@ -89,6 +95,8 @@ func Reconstruct(recordings []Recording, clocks events.Clocks) *History {
 	h.findTerms()
 	h.findSilences()
 	h.findOutages()
+	h.findEpisodes()
+	h.timeCommands()
 	return h
 }
 
@@ -116,7 +124,7 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	if len(h.nodes) == 0 {
 		return nil
 	}
-	period := span{h.firstKnownMoment(since), h.period.to}
+	period := h.periodFrom(since)
 
 	all := h.facts(period.from)
 	first, _ := slices.BinarySearchFunc(all, period.from, func(f *fact, at Time) int {
@@ -128,7 +136,7 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	clock := clockFor(period)
 	lines := []Line{{At: period.from, Text: h.heading(period, earlier)}}
 	remarks := h.closingRemarks(period, facts)
-	for _, f := range h.shorten(facts, maxLines-len(lines)-len(remarks), clock) {
+	for _, f := range h.shorten(facts, maxLines-len(lines)-len(remarks), period) {
 		lines = append(lines, Line{f.at, clock(f.at), f.sentence(clock), f.beginsIncident})
 	}
 	for _, text := range remarks {
@@ -136,6 +144,9 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	}
 	return lines
 }
+
+// periodFrom returns the period that an account or a timeline covers.
+func (h *History) periodFrom(since Time) span { return span{h.firstKnownMoment(since), h.period.to} }
 
 // firstKnownMoment returns the first time from since on about which the recordings say something.
 // The files of a node that died long ago can be much older than those of the others.

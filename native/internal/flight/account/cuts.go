@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// This file describes the silences that no death or pause explains.
+// This file describes the silences that no death or pause explains. It names no cause for them,
+// because a node that is starved of CPU time is as silent as one behind a broken network.
 
 // A disappearance is a span in which no recording has a message from a node, or any of its events.
 type disappearance struct {
@@ -102,6 +103,7 @@ func (h *History) disappearanceFacts(d *disappearance) []*fact {
 	}
 	onset := h.fault(d.from, disappearances, d.node,
 		"{nodes} falls silent"+view, "{nodes} fall silent"+view)
+	onset.until = d.to
 	if d.isOlder {
 		onset.singular = "{nodes} is already silent" + view
 		onset.plural = "{nodes} are already silent" + view
@@ -195,7 +197,7 @@ func (c *cut) ends() (senders, receivers []uint8) {
 // state describes a cut without the claim that its nodes are running. The leader may be 0.
 func (c *cut) state(leader uint8) string {
 	if c.isUnheard && c.isDeaf {
-		return nodesText([]uint8{c.node}, leader) + " is cut off from " + nodesText(c.peers, leader)
+		return nodesText([]uint8{c.node}, leader) + " has no contact with " + nodesText(c.peers, leader)
 	}
 	senders, receivers := c.ends()
 	return nodesText(receivers, leader) + pick(receivers, " hears", " hear") + " nothing from " +
@@ -203,16 +205,18 @@ func (c *cut) state(leader uint8) string {
 }
 
 func (h *History) cutFact(c cut) *fact {
-	var at Time
+	var at, until Time
 	for _, s := range c.silences {
 		at = max(at, s.from)
+		until = max(until, s.to)
 	}
 
 	f := h.fault(at, cuts, c.node, "", "")
+	f.until = until
 	if c.isUnheard && c.isDeaf {
 		peers := nodesText(c.peers, f.leader)
-		f.singular = "{nodes} keeps running, but is cut off from " + peers
-		f.plural = "{nodes} keep running, but are cut off from " + peers
+		f.singular = "{nodes} keeps running, but loses contact with " + peers
+		f.plural = "{nodes} keep running, but lose contact with " + peers
 		return f
 	}
 

@@ -52,6 +52,7 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	}
 	back := min(next, h.firstHeard(n.Node, span{p.last, next}, isFromAnother))
 
+	p.returnsAt = back
 	p.endsAt = p.last
 	p.endsBy = p.last
 	if p.ending == stopped {
@@ -103,6 +104,11 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 func (h *History) isHeardToTheEnd(p *process) bool {
 	hasRunningNode := slices.ContainsFunc(h.nodes, func(n *node) bool { return !n.Dead })
 	return hasRunningNode && h.period.to-p.endsAt < h.patience/2
+}
+
+// isKnownToEnd reports whether a process has certainly stopped or died.
+func (p *process) isKnownToEnd() bool {
+	return p.ending == stopped || p.ending == witnessed || p.ending == unwitnessed
 }
 
 // latestEnd returns the time by which a process would have recorded another event.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // simultaneous is the time within which equal facts about several nodes share a line.
@@ -29,6 +30,7 @@ const (
 	disappearances
 	cuts
 	quorumLosses
+	slowPeriods
 	omissions
 )
 
@@ -42,21 +44,31 @@ type fact struct {
 	// for the nodes, and {by} for the time by.
 	singular, plural string
 	by               Time
-	quotation        string // follows the clause
+	quotation        string // follows the clause, and is a node's own text
+	closing          string // follows the quotation, and may contain {by}
+
+	until     Time        // when a fault ends, if that is known
+	count     int         // the number of episodes in a health report
+	condition health.Name // of a health report
+	folded    []*fact     // the repetitions that it stands for
 
 	isFault        bool // it is the onset of a fault, or a change, rather than a consequence
+	isCritical     bool // it is a critical condition, or an error that has stopped a node
 	beginsIncident bool
 }
 
 func (f *fact) sentence(clock clockFormat) string {
 	fill := strings.NewReplacer("{nodes}", nodesText(f.nodes, f.leader), "{by}", clock(f.by))
 	clause := fill.Replace(pick(f.nodes, f.singular, cmp.Or(f.plural, f.singular)))
-	return sentence(strings.ReplaceAll(clause, ",,", ",") + f.quotation)
+	return sentence(strings.ReplaceAll(clause, ",,", ",") + f.quotation + fill.Replace(f.closing))
 }
 
 func (f *fact) isStartOrEnd() bool {
 	return slices.Contains([]topic{emptyStarts, starts, shutdowns, deaths}, f.topic)
 }
+
+// isInterruption reports whether a fact takes a node or a link out of service, up to the time until.
+func (f *fact) isInterruption() bool { return shutdowns <= f.topic && f.topic <= cuts }
 
 // fault returns the fact that a fault begins at a node.
 func (h *History) fault(at Time, t topic, id uint8, singular, plural string) *fact {
@@ -82,13 +94,13 @@ func (h *History) comeback(at Time, t topic, id uint8, singular, plural string) 
 
 // facts returns all facts, in the order of their times. The account will begin at since.
 func (h *History) facts(since Time) []*fact {
-	all := slices.Concat(h.silenceFacts(), h.leaderFacts(), h.quorumFacts(), h.membershipFacts())
+	all := slices.Concat(h.silenceFacts(), h.leaderFacts(), h.quorumFacts(), h.membershipFacts(),
+		h.reportFacts(since), h.slowFacts(since))
 	for _, n := range h.nodes {
 		all = append(all, h.pauseFacts(n)...)
 		for i, p := range n.processes {
 			all = append(all, h.startFacts(n, p, i > 0)...)
 			all = append(all, h.endFacts(n, p)...)
-			all = append(all, reportFacts(n, p, since)...)
 		}
 	}
 
@@ -98,10 +110,10 @@ func (h *History) facts(since Time) []*fact {
 	return combine(all)
 }
 
-func sortByTime(all []*fact) {
-	slices.SortStableFunc(all, func(a, b *fact) int {
-		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.topic, b.topic))
-	})
+func sortByTime(all []*fact) { slices.SortStableFunc(all, byTimeAndTopic) }
+
+func byTimeAndTopic(a, b *fact) int {
+	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.topic, b.topic))
 }
 
 // placeQuorumLosses moves each loss of the quorum behind its cause. It is dated by the last
@@ -116,7 +128,7 @@ func (h *History) placeQuorumLosses(all []*fact) {
 			if f.at > limit {
 				break
 			}
-			if shutdowns <= f.topic && f.topic < quorumLosses {
+			if f.isInterruption() {
 				loss.at = f.at
 			}
 		}
@@ -127,14 +139,14 @@ func (h *History) placeQuorumLosses(all []*fact) {
 func combine(all []*fact) (combined []*fact) {
 	type wording struct{ clause, quotation string }
 	latest := map[wording]*fact{}
-	lastChange := map[uint8]Time{} // when each node has last started or ended
+	lastChange := map[uint8]Time{} // when each node has last started, won an election or ended
 	for _, f := range all {
 		key := wording{f.plural, f.quotation}
 		same := latest[key]
-		// Moving a fact before the start or the end of its process would reverse their order.
+		// Moving a fact before the start, the election or the end of its process would reverse their order.
 		isNear := same != nil && f.plural != "" && f.at-same.at < simultaneous &&
 			lastChange[f.nodes[0]] <= same.at
-		if f.isStartOrEnd() {
+		if f.isStartOrEnd() || f.topic == elections {
 			lastChange[f.nodes[0]] = f.at
 		}
 		if !isNear || slices.Contains(same.nodes, f.nodes[0]) {
@@ -145,6 +157,7 @@ func combine(all []*fact) (combined []*fact) {
 
 		same.nodes = append(same.nodes, f.nodes...)
 		same.by = max(same.by, f.by)
+		same.until = max(same.until, f.until)
 	}
 	return combined
 }
@@ -199,6 +212,7 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 		if p.stopError != "" {
 			f = end(shutdowns, "{nodes} stops with the error ", "{nodes} stop with the error ")
 			f.quotation = quote(p.stopError)
+			f.isCritical = true
 		}
 	case witnessed:
 		f = end(deaths, "{nodes} falls silent without recording a shutdown, as if killed",
@@ -215,14 +229,16 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 			"{nodes} fall silent and record nothing more, as if paused")
 	}
 	f.by = p.endsBy
+	f.until = p.returnsAt
 	return []*fact{f}
 }
 
 func (h *History) pauseFacts(n *node) (all []*fact) {
 	for _, pause := range n.pauses {
 		how := " nothing for " + durationText(pause.length()) + ", as if paused"
-		all = append(all, h.fault(pause.from, pauses, n.Node,
-			"{nodes} records"+how, "{nodes} record"+how))
+		onset := h.fault(pause.from, pauses, n.Node, "{nodes} records"+how, "{nodes} record"+how)
+		onset.until = pause.to
+		all = append(all, onset)
 
 		// After a pause that nobody has noticed, there is nothing to return from.
 		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
@@ -260,7 +276,7 @@ func (h *History) leaderFacts() (all []*fact) {
 			clause += ", after " + length + " without a working leader"
 		}
 		all = append(all, &fact{
-			at:       t.from,
+			at:       h.electionTime(t),
 			topic:    elections,
 			nodes:    []uint8{t.leader()},
 			singular: clause,
@@ -272,17 +288,12 @@ func (h *History) leaderFacts() (all []*fact) {
 }
 
 func (h *History) quorumFacts() (all []*fact) {
-	for _, o := range h.noQuorum {
-		// For a single voter, the line would repeat that it is down.
-		if o.length() <= h.patience || len(h.configAt(o.from).voters) == 1 || o.text() == "" {
-			continue
-		}
-
+	for _, o := range h.quorumLosses() {
 		clause := "the cluster has no quorum for " + o.text()
 		if o.to == h.period.to {
 			clause = "the cluster has no quorum from here to the end of the trace"
 		}
-		all = append(all, &fact{at: o.from, topic: quorumLosses, singular: clause, isFault: true})
+		all = append(all, &fact{at: o.from, topic: quorumLosses, singular: clause, until: o.to, isFault: true})
 	}
 	return all
 }

@@ -135,6 +135,17 @@ func (h *History) beginsWhenFirstSeen(t *term) bool {
 	return isFirst && isNeeded && isJustBefore
 }
 
+// electionTime returns when a term began. If only a late message shows the term, its leader may have
+// died by then, and must have won before that.
+func (h *History) electionTime(t *term) Time {
+	if n := h.node(t.leader()); n != nil {
+		if p := n.processAt(t.from); p != nil && p.ending != unknownEnding && t.from < p.returnsAt {
+			return min(t.from, p.endsAt)
+		}
+	}
+	return t.from
+}
+
 // termAt returns the last term that has begun by the given time, or nil. It may have ended.
 func (h *History) termAt(at Time) *term {
 	next, _ := slices.BinarySearchFunc(h.terms, at+1, func(t *term, at Time) int {

@@ -202,6 +202,23 @@ func (h *History) isFounding(at Time) bool {
 	return true
 }
 
+// certainOutages returns the times without a working leader, apart from those that end in a term
+// without a date. Such a term may have begun at any time during them.
+func (h *History) certainOutages() []outage {
+	return slices.DeleteFunc(slices.Clone(h.leaderless), func(o outage) bool {
+		t := h.termAt(o.to)
+		return t != nil && t.from == o.to && !t.isDated
+	})
+}
+
+// quorumLosses returns the times without a quorum that say more than that there is no leader.
+func (h *History) quorumLosses() []outage {
+	return slices.DeleteFunc(slices.Clone(h.noQuorum), func(o outage) bool {
+		// For a single voter, the loss would only repeat that it is down.
+		return o.length() <= h.patience || len(h.configAt(o.from).voters) == 1 || o.text() == ""
+	})
+}
+
 // outageEndingAt returns the time without a working leader that ends at the given moment.
 func (h *History) outageEndingAt(at Time) (o outage, ok bool) {
 	i, ok := slices.BinarySearchFunc(h.leaderless, at, func(o outage, at Time) int {

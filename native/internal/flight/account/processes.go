@@ -18,6 +18,8 @@ const (
 	minPatience     = 500 * events.Millisecond
 	// minBeats is the number of intervals that it takes to know the usual one.
 	minBeats = 4
+	// firstCompleteFormat is the first version of the recordings that has all health conditions.
+	firstCompleteFormat = 2
 )
 
 // A node holds what one recording shows about its own node.
@@ -56,9 +58,12 @@ type process struct {
 	beats     bool // it has sent enough heartbeats that their absence means something
 	endsIdle  bool // its last line is a mark, so it may have run for another minute
 
+	recordsAllConditions bool // see events.Format
+
 	ending    ending
 	endsAt    Time   // the earliest time at which it can have ended
 	endsBy    Time   // the latest such time
+	returnsAt Time   // when the node is next known to run, or forever
 	stopError string // if it has stopped by itself
 }
 
@@ -99,6 +104,7 @@ func (n *node) readProcess(all []events.Event) *process {
 	for i := range all {
 		e := &all[i]
 		p.last = max(p.last, e.At)
+		p.recordsAllConditions = p.recordsAllConditions || e.Format >= firstCompleteFormat || n.Condition(e) != ""
 		if e.Kind == trace.Send {
 			p.firstSend = cmp.Or(p.firstSend, e.At)
 			p.lastSend = e

@@ -79,59 +79,49 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 func (h *History) closingRemarks(period span, facts []*fact) []string {
 	remarks := []string{
 		h.outcome(period, facts),
-		strings.TrimSpace(h.missingRecordings(period) + " " + h.lateRecordings(period)),
+		sentencesText(h.missingRecordings(period), h.lateRecordings(period), h.incompleteConditions(period)),
 		h.clockRemark(period),
 	}
 	return slices.DeleteFunc(remarks, func(text string) bool { return text == "" })
 }
 
-// outcome says that the period was calm, or else how it ends.
+// outcome says how the period ends. If nothing has happened, it also says what that does not prove.
 func (h *History) outcome(period span, facts []*fact) string {
-	state := h.troublesAt(period.to)
-	isCalm := len(state) == 0 && len(h.troublesAt(period.from)) == 0 &&
-		!slices.ContainsFunc(facts, func(f *fact) bool { return f.isFault }) &&
-		h.timeWithoutLeader(period).length() <= h.patience
+	troubles := slices.Concat(h.troublesAt(period.to), h.lastingConditions())
 
 	// The last line may be about recordings that end together, in which case nobody leads any more.
 	when := "At the end of the trace, "
-	mayHaveEnded := len(facts) > 0 && facts[len(facts)-1].topic == lastLines
-	if mayHaveEnded {
+	if len(facts) > 0 && facts[len(facts)-1].topic == lastLines {
 		when = "Until then, "
 	}
+	text := when + clausesText(slices.Insert(slices.Clone(troubles), 0, h.leadershipAt(period.to))) + "."
 
-	switch now := h.serviceAt(period.to); {
-	case now == led && isCalm:
-		leads := nodeText(h.termAt(period.to).leader()) + " leads."
-		if mayHaveEnded {
-			return "Until then, the cluster is calm: the recordings show no fault, and " + leads
-		}
-		return "The cluster is calm: the recordings show no fault, and " + leads
-	case now == led:
-		state = slices.Insert(state, 0, nodeText(h.termAt(period.to).leader())+" leads")
-	case now == unknownService:
-		state = slices.Insert(state, 0, "the recordings show no working leader")
-	default:
-		clause := "there is no working leader"
-		if o, ok := h.outageEndingAt(period.to); ok && o.length() > h.patience && o.text() != "" {
-			clause = "there has been no working leader for " + o.text()
-		}
-		state = slices.Insert(state, 0, clause)
-	}
-
-	text := when + clausesText(state) + "."
-	first := slices.IndexFunc(facts, func(f *fact) bool { return f.isFault })
-	if first >= 0 && h.hasOneWorkingLeader(span{facts[first].at - 1, period.to}) {
-		text += " The leader has kept working throughout."
+	hasNews := slices.ContainsFunc(facts, func(f *fact) bool { return f.isFault || f.topic == reports })
+	isUneventful := !hasNews && len(troubles) == 0 && len(h.troublesAt(period.from)) == 0 &&
+		h.serviceAt(period.to) == led && h.timeWithoutLeader(period).length() <= h.patience
+	if isUneventful {
+		text += " The recordings contain no lasting silence, slowness or health condition." +
+			" They do not show whether clients were served."
 	}
 	return text
 }
 
-func (h *History) hasOneWorkingLeader(during span) bool {
-	return h.led.includes(during) && h.termAt(during.from) == h.termAt(during.to)
+// leadershipAt returns a clause that names the leader at the end of the recordings.
+func (h *History) leadershipAt(end Time) string {
+	switch h.serviceAt(end) {
+	case led:
+		return nodeText(h.termAt(end).leader()) + " leads"
+	case unknownService:
+		return "the recordings show no working leader"
+	}
+	if o, ok := h.outageEndingAt(end); ok && o.length() > h.patience && o.text() != "" {
+		return "there has been no working leader for " + o.text()
+	}
+	return "there is no working leader"
 }
 
-// missingRecordings names the nodes that take part in a period, but have no recording.
-func (h *History) missingRecordings(period span) string {
+// nodesWithoutRecording returns the nodes that take part in a period, but have no recording.
+func (h *History) nodesWithoutRecording(period span) []uint8 {
 	missing := map[uint8]bool{}
 	for _, s := range h.silences {
 		missing[s.sender] = h.lastHeard(s.sender, forever) == 0
@@ -148,8 +138,12 @@ func (h *History) missingRecordings(period span) string {
 	maps.DeleteFunc(missing, func(id uint8, isNode bool) bool {
 		return !isNode || h.node(id) != nil || h.removalOf(id, period.from) < period.from
 	})
+	return slices.Collect(maps.Keys(missing))
+}
 
-	nodes := slices.Collect(maps.Keys(missing))
+// missingRecordings says how to add the recordings that a period lacks.
+func (h *History) missingRecordings(period span) string {
+	nodes := h.nodesWithoutRecording(period)
 	if len(nodes) == 0 {
 		return ""
 	}

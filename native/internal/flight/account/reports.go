@@ -1,74 +1,194 @@
 package account
 
 import (
-	"strings"
-	"unicode"
+	"cmp"
+	"fmt"
+	"slices"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
-// repeatedReportTime is the time within which a process's health condition is listed only once.
-const repeatedReportTime = 600 * events.Second
+// reportTolerance is how much the times of one condition may differ between nodes that share a line.
+// Each node checks its conditions twice a second.
+const reportTolerance = events.Second
 
-// reportFacts returns the health conditions of a process. A node repeats a condition whenever one
-// of its details changes, but it is listed again only after a long time, or from since on.
-func reportFacts(n *node, p *process, since Time) (all []*fact) {
-	listedAt := map[string]Time{}
-	for i := range p.events {
-		e := &p.events[i]
-		message, isNew := strings.CutPrefix(n.Note(e), events.Says)
-		message, persists := strings.CutPrefix(message, events.StillSays)
-		if !isNew && !persists {
+// A report holds the episodes of one condition at one node, which share a line of the account.
+type report struct {
+	episodes []*episode
+	nodes    []uint8 // all nodes with about the same episodes
+}
+
+func (r *report) first() *episode { return r.episodes[0] }
+
+func (r *report) last() *episode { return r.episodes[len(r.episodes)-1] }
+
+func (r *report) resembles(other *report) bool {
+	isNear := func(a, b Time) bool { return max(a-b, b-a) <= reportTolerance }
+	return slices.EqualFunc(r.episodes, other.episodes, func(a, b *episode) bool {
+		return a.end == b.end && a.beganEarlier == b.beganEarlier &&
+			isNear(a.from, b.from) && isNear(a.to, b.to)
+	})
+}
+
+// reportFacts returns a fact for each health condition. An account that begins at since counts only
+// the episodes from then on.
+func (h *History) reportFacts(since Time) (all []*fact) {
+	type wording struct{ identity, message string }
+	alike := map[wording][]*report{}
+	var distinct []*report
+	for _, r := range h.reportsOfEachNode(since) {
+		key := wording{r.first().identity, r.first().message}
+		i := slices.IndexFunc(alike[key], func(other *report) bool {
+			return !slices.Contains(other.nodes, r.nodes[0]) && other.resembles(r)
+		})
+		if i >= 0 {
+			alike[key][i].nodes = append(alike[key][i].nodes, r.nodes...)
 			continue
 		}
+		alike[key] = append(alike[key], r)
+		distinct = append(distinct, r)
+	}
 
-		message = withoutAdvice(message)
-		at, isListed := listedAt[gistOf(message)]
-		isVisible := isListed && (at >= since || e.At < since)
-		if isVisible && (persists || e.At-at < repeatedReportTime) {
-			continue
-		}
-		listedAt[gistOf(message)] = e.At
-
-		f := &fact{
-			at:        e.At,
-			topic:     reports,
-			nodes:     []uint8{n.Node},
-			singular:  "{nodes} reports ",
-			plural:    "{nodes} report ",
-			quotation: quote(message),
-			isFault:   true,
-		}
-		if persists {
-			f.singular = "{nodes} still reports "
-			f.plural = "{nodes} still report "
-		}
-		all = append(all, f)
+	for _, r := range distinct {
+		all = append(all, h.reportFact(r))
 	}
 	return all
 }
 
-// withoutAdvice cuts a health condition at the semicolon before its remedy. A remedy is in the
-// imperative, so a part that begins with "this" still belongs to the description.
-func withoutAdvice(message string) string {
-	parts := strings.Split(message, "; ")
-	end := 1
-	for end < len(parts) && strings.HasPrefix(parts[end], "this ") {
-		end++
+func (h *History) reportsOfEachNode(since Time) (all []*report) {
+	type subject struct {
+		node      uint8
+		identity  string
+		isEarlier bool
 	}
-	return strings.Join(parts[:end], "; ")
+	known := map[subject]*report{}
+	for _, e := range h.episodes {
+		key := subject{e.node, e.identity, e.to < since}
+		if e.from < since && !key.isEarlier {
+			rest := *e
+			rest.from = since
+			rest.beganEarlier = true
+			e = &rest
+		}
+
+		if known[key] == nil {
+			known[key] = &report{nodes: []uint8{e.node}}
+			all = append(all, known[key])
+		}
+		known[key].episodes = append(known[key].episodes, e)
+	}
+	return all
 }
 
-// gistOf returns the first words of a message, without any numbers other than those of nodes.
-func gistOf(message string) string {
-	const words = 6
-	var kept []string
-	previous := ""
-	for word := range strings.FieldsSeq(message) {
-		if previous == "node" || !strings.ContainsFunc(word, unicode.IsDigit) {
-			kept = append(kept, word)
-		}
-		previous = word
+func (h *History) reportFact(r *report) *fact {
+	first := r.first()
+	verb := pick(r.nodes, "reports", "report")
+	if first.beganEarlier {
+		verb = "still " + verb
 	}
-	return strings.Join(kept[:min(len(kept), words)], " ")
+
+	quotation := quote(first.message)
+	if first.name != "" {
+		quotation += " (" + string(first.name) + ")"
+	}
+
+	// The nodes of a new cluster wait for each other, which is no fault.
+	isWaitForFounders := first.name == health.NotBootstrapped && r.last().end == cleared
+	isFault := first.severity() != health.Note && !isWaitForFounders
+	return &fact{
+		at:         first.from,
+		topic:      reports,
+		nodes:      r.nodes,
+		singular:   "{nodes} " + verb + " ",
+		quotation:  quotation,
+		closing:    h.extentOf(r),
+		by:         r.last().to,
+		count:      len(r.episodes),
+		condition:  first.name,
+		isFault:    isFault,
+		isCritical: isFault && first.severity() == health.Critical,
+	}
+}
+
+// extentOf says how often and for how long a condition is reported, and whether it lasts.
+func (h *History) extentOf(r *report) string {
+	var total outage
+	for _, e := range r.episodes {
+		total.to += e.length()
+		total.mayBeLonger = total.mayBeLonger || e.end == endUnrecorded
+	}
+
+	text := ""
+	switch {
+	case len(r.episodes) > 1:
+		text = fmt.Sprintf(" %d times from here to {by}", len(r.episodes))
+		if total.text() != "" {
+			text += ", for " + total.text() + " in all"
+		}
+	case total.text() != "":
+		text = " for " + total.text()
+	}
+
+	switch last := r.last(); {
+	case h.lastsToTheEnd(last):
+		return text + ", and it lasts to the end of the trace"
+	case last.end == outlastsRecording:
+		return text + ", and it lasts to the end of the recording"
+	case last.end == endsWithProcess:
+		return text + pick(r.nodes, ", until its process ends", ", until their processes end")
+	case last.end == endUnrecorded:
+		return text + ". Its end is not recorded"
+	}
+	return text
+}
+
+// lastingConditions returns a clause for each condition that is in effect at the end of the trace.
+func (h *History) lastingConditions() (clauses []string) {
+	const maxNames = 4
+	var names []string
+	reporters := map[string][]uint8{}
+	for _, e := range h.episodes {
+		if !h.lastsToTheEnd(e) || e.severity() == health.Note {
+			continue
+		}
+		name := cmp.Or(string(e.name), UnnamedCondition)
+		if reporters[name] == nil && len(names) >= maxNames {
+			name = "further conditions"
+		}
+
+		if reporters[name] == nil {
+			names = append(names, name)
+		}
+		if !slices.Contains(reporters[name], e.node) {
+			reporters[name] = append(reporters[name], e.node)
+		}
+	}
+
+	for _, name := range names {
+		nodes := reporters[name]
+		clauses = append(clauses, nodesText(nodes, 0)+pick(nodes, " reports ", " report ")+name)
+	}
+	return clauses
+}
+
+// incompleteConditions names the nodes whose release has recorded only some conditions in a period.
+func (h *History) incompleteConditions(period span) string {
+	var nodes []uint8
+	for _, n := range h.nodes {
+		if n.omitsConditionsDuring(period) {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return ""
+	}
+	return "The release of " + nodesText(nodes, 0) +
+		" did not record all health conditions, such as alarms. `synod status` shows the current ones."
+}
+
+func (n *node) omitsConditionsDuring(period span) bool {
+	return slices.ContainsFunc(n.processes, func(p *process) bool {
+		return !p.recordsAllConditions && p.last >= period.from
+	})
 }

@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -10,9 +11,8 @@ import (
 const (
 	// incidentGap is the time without any fact after which a fault begins another incident.
 	incidentGap = 10 * events.Second
-	// linesBeforeOmission is the number of facts that a shortened account keeps from its beginning.
-	// The other lines go to the newest facts.
-	linesBeforeOmission = 3
+	// maxCauses limits the faults that explain an outage, which leaves lines for critical conditions.
+	maxCauses = 3
 )
 
 // topicNouns holds the singular and the plural by which each topic is counted.
@@ -22,7 +22,7 @@ var topicNouns = [omissions][2]string{
 	lastLines:         {"end of a recording", "ends of recordings"},
 	pauses:            {"pause", "pauses"},
 	disappearances:    {"silence of a node", "silences of a node"},
-	cuts:              {"network cut", "network cuts"},
+	cuts:              {"silence between nodes", "silences between nodes"},
 	quorumLosses:      {"loss of the quorum", "losses of the quorum"},
 	emptyStarts:       {"start without data", "starts without data"},
 	starts:            {"restart", "restarts"},
@@ -30,6 +30,7 @@ var topicNouns = [omissions][2]string{
 	elections:         {"election", "elections"},
 	membershipChanges: {"change of membership", "changes of membership"},
 	reports:           {"health report", "health reports"},
+	slowPeriods:       {"slow period", "slow periods"},
 }
 
 // markIncidents marks the first fault, and each fault that follows a time without news.
@@ -43,28 +44,166 @@ func markIncidents(facts []*fact) {
 	}
 }
 
-// shorten returns at most limit facts. If there are more, it replaces those in the middle with one
-// that counts them.
-func (h *History) shorten(facts []*fact, limit int, clock clockFormat) []*fact {
+// An importance orders the facts of an account that cannot list them all, the lowest first.
+type importance uint8
+
+const (
+	explainsLongestOutage importance = iota
+	isFirstCriticalOfItsKind
+	isWorstOfItsKind // the longest slow period, or a fault that has repeated itself
+	isOtherCritical
+	isOtherFact
+)
+
+// shorten returns at most limit facts. If there are more, it first folds repetitions. If that is not
+// enough, it keeps the most important facts, and adds one that counts the others.
+func (h *History) shorten(facts []*fact, limit int, period span) []*fact {
 	if len(facts) <= limit {
 		return facts
 	}
-	end := len(facts) - (limit - linesBeforeOmission - 1)
-	omitted := facts[linesBeforeOmission:end]
-	during := span{omitted[0].at, omitted[len(omitted)-1].at}
 
-	clause := "from here to " + clock(during.to) + ", the account only counts " + countFacts(omitted)
-	if total := h.timeWithoutLeader(during); total.length() > h.patience && total.text() != "" {
-		clause += ". There is no working leader for " + total.text() + " of that time"
+	// These stay listed even if a folded line counts them too.
+	ofOutage := h.factsOfLongestOutage(facts, period)
+	facts = foldUntil(limit, facts, ofOutage)
+	if len(facts) <= limit {
+		return facts
 	}
 
-	summary := &fact{
-		at:             during.from,
-		topic:          omissions,
-		singular:       clause,
-		beginsIncident: slices.ContainsFunc(omitted, func(f *fact) bool { return f.beginsIncident }),
+	// Of equally important facts, the newest are kept.
+	importances := rank(facts, ofOutage)
+	ranked := slices.Clone(facts)
+	slices.Reverse(ranked)
+	slices.SortStableFunc(ranked, func(a, b *fact) int {
+		return cmp.Compare(importances[a], importances[b])
+	})
+
+	omitted := ranked[limit-1:]
+	sortByTime(omitted)
+	isOmitted := setOf(omitted)
+	facts = slices.DeleteFunc(facts, func(f *fact) bool { return isOmitted[f] })
+	return insertByTime(facts, h.omission(omitted, ofOutage))
+}
+
+// foldUntil folds the largest groups of repetitions, until at most limit facts are left.
+func foldUntil(limit int, facts []*fact, keep map[*fact]bool) []*fact {
+	facts = slices.Clone(facts)
+	for _, group := range repetitions(facts) {
+		if len(facts) <= limit {
+			break
+		}
+		isFolded := setOf(group)
+		facts = slices.DeleteFunc(facts, func(f *fact) bool { return isFolded[f] && !keep[f] })
+		facts = insertByTime(facts, fold(group))
 	}
-	return slices.Concat(facts[:linesBeforeOmission], []*fact{summary}, facts[end:])
+	return facts
+}
+
+// factsOfLongestOutage returns the faults that were in effect during the longest time without a
+// working leader, its loss of the quorum, and the election that ended it.
+func (h *History) factsOfLongestOutage(facts []*fact, period span) map[*fact]bool {
+	var longest span
+	for _, o := range h.certainOutages() {
+		if part := o.clip(period); part.length() > longest.length() {
+			longest = part
+		}
+	}
+	if longest.length() == 0 {
+		return nil
+	}
+
+	var causes, effects []*fact
+	var longestLoss *fact
+	for _, f := range facts {
+		switch {
+		case f.isInterruption() && f.at < longest.to && f.until > longest.from:
+			causes = append(causes, f)
+		case f.topic == elections && longest.from < f.at && f.at <= longest.to:
+			effects = []*fact{f}
+		case f.topic == quorumLosses && longest.contains(f.at):
+			if longestLoss == nil || f.until-f.at > longestLoss.until-longestLoss.at {
+				longestLoss = f
+			}
+		}
+	}
+	if longestLoss != nil {
+		effects = append(effects, longestLoss)
+	}
+
+	return setOf(slices.Concat(mainCauses(causes, longest), effects))
+}
+
+// mainCauses returns the fault that is closest to the beginning of an outage, and those that cover
+// most of it.
+func mainCauses(faults []*fact, outage span) []*fact {
+	if len(faults) <= maxCauses {
+		return faults
+	}
+	distance := func(f *fact) Time { return max(f.at-outage.from, outage.from-f.at) }
+	trigger := slices.MinFunc(faults, func(a, b *fact) int { return cmp.Compare(distance(a), distance(b)) })
+
+	share := func(f *fact) Time { return span{f.at, f.until}.clip(outage).length() }
+	others := slices.DeleteFunc(faults, func(f *fact) bool { return f == trigger })
+	slices.SortStableFunc(others, func(a, b *fact) int { return cmp.Compare(share(b), share(a)) })
+	return append(others[:maxCauses-1], trigger)
+}
+
+func rank(facts []*fact, ofOutage map[*fact]bool) map[*fact]importance {
+	var slowest *fact
+	for _, f := range facts {
+		if f.topic == slowPeriods && (slowest == nil || f.until-f.at > slowest.until-slowest.at) {
+			slowest = f
+		}
+	}
+
+	importances := map[*fact]importance{}
+	isListed := map[string]bool{}
+	for _, f := range facts {
+		kind := cmp.Or(string(f.condition), f.quotation)
+		switch {
+		case ofOutage[f]:
+			importances[f] = explainsLongestOutage
+		case f.isCritical && !isListed[kind]:
+			importances[f] = isFirstCriticalOfItsKind
+			isListed[kind] = true
+		case f == slowest || (f.folded != nil && f.isFault):
+			importances[f] = isWorstOfItsKind
+		case f.isCritical:
+			importances[f] = isOtherCritical
+		default:
+			importances[f] = isOtherFact
+		}
+	}
+	return importances
+}
+
+// omission returns the fact that counts the omitted ones, apart from the listed members of a fold.
+func (h *History) omission(omitted []*fact, listed map[*fact]bool) *fact {
+	summary := &fact{at: omitted[0].at, topic: omissions}
+	var counted []*fact
+	for _, f := range omitted {
+		summary.beginsIncident = summary.beginsIncident || f.beginsIncident
+		if f.folded == nil {
+			counted = append(counted, f)
+		}
+		for _, member := range f.folded {
+			if !listed[member] {
+				counted = append(counted, member)
+			}
+		}
+	}
+	for _, f := range counted {
+		summary.by = max(summary.by, f.at)
+	}
+
+	summary.singular = "from here to {by}, the account only counts " + countFacts(counted)
+	if names := criticalNames(counted); len(names) > 0 {
+		summary.singular += ". The reports include " + listText(names)
+	}
+	total := h.timeWithoutLeader(span{summary.at, summary.by})
+	if total.length() > h.patience && total.text() != "" {
+		summary.singular += ". There is no working leader for " + total.text() + " of that time"
+	}
+	return summary
 }
 
 func countFacts(facts []*fact) string {
@@ -73,7 +212,7 @@ func countFacts(facts []*fact) string {
 		if f.topic == cuts {
 			counts[f.topic]++
 		} else {
-			counts[f.topic] += max(len(f.nodes), 1)
+			counts[f.topic] += max(len(f.nodes), 1) * max(f.count, 1)
 		}
 	}
 
@@ -84,4 +223,29 @@ func countFacts(facts []*fact) string {
 		}
 	}
 	return listText(items)
+}
+
+// criticalNames returns the names of the critical conditions among some facts.
+func criticalNames(facts []*fact) (names []string) {
+	for _, f := range facts {
+		if f.isCritical && f.condition != "" {
+			names = append(names, string(f.condition))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func setOf(facts []*fact) map[*fact]bool {
+	set := map[*fact]bool{}
+	for _, f := range facts {
+		set[f] = true
+	}
+	return set
+}
+
+// insertByTime inserts a fact before the first one that is not earlier.
+func insertByTime(facts []*fact, f *fact) []*fact {
+	i, _ := slices.BinarySearchFunc(facts, f, byTimeAndTopic)
+	return slices.Insert(facts, i, f)
 }

@@ -180,7 +180,7 @@ func (h *History) unexplainedSilences() (rest []silence) {
 }
 
 // withholdsHeartbeats reports whether a node's recording shows that it sends no heartbeats during a
-// span, as while it repairs its log. The network is not to blame for its silence then.
+// span, as while it repairs its log. That explains its silence.
 func (h *History) withholdsHeartbeats(id uint8, during span) bool {
 	n := h.node(id)
 	if n == nil || !n.watched.includes(during) || len(n.sampled.overlapping(during)) > 0 {

@@ -19,6 +19,10 @@ func (s span) contains(at Time) bool { return s.from <= at && at < s.to }
 
 func (s span) clip(to span) span { return span{max(s.from, to.from), min(s.to, to.to)} }
 
+func byLength(a, b span) int { return cmp.Compare(a.length(), b.length()) }
+
+func byEnd(a, b span) int { return cmp.Compare(a.to, b.to) }
+
 // spans is a list of spans that are in order, and neither overlap nor touch.
 type spans []span
 

@@ -90,6 +90,11 @@ func clausesText(clauses []string) string {
 	return strings.Join(clauses[:last], ", ") + ", and " + clauses[last]
 }
 
+// sentencesText joins the sentences that are not empty.
+func sentencesText(sentences ...string) string {
+	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
+}
+
 // nodesText names nodes as in "nodes 2 (the leader) and 1". The leader, which may be 0, comes first,
 // because the label could otherwise be read as applying to all of them.
 func nodesText(nodes []uint8, leader uint8) string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/timeline"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -25,6 +26,8 @@ type TraceReport struct {
 	LinkEvents int                `json:"link_events"`
 	LinkLacks  int                `json:"link_lacks"` // election and fault events not in the link
 	Sensitive  []string           `json:"sensitive"`  // see cli.SensitiveContents
+
+	timeline *timeline.Timeline
 }
 
 type nodeTraceSummary struct {
@@ -49,6 +52,7 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 	}
 	t := flight.Merge(recordings, last)
 	r.Account = append([]flight.Line{}, flight.AccountOf(t.Log)...)
+	r.timeline = t.Timeline
 	r.Events = flight.CountEvents(t.Log)
 	r.Sensitive = cli.SensitiveContents(t.Log)
 	r.Began = t.Began.UTC()
@@ -98,8 +102,10 @@ func (r *TraceReport) Print(out io.Writer) {
 	if cli.IsTerminal(out) {
 		r.printSourcesAndLink(out)
 		fmt.Fprintln(out)
+		cli.PrintTimeline(out, r.timeline)
 		cli.PrintAccount(out, r.Account)
 	} else {
+		cli.PrintTimeline(out, r.timeline)
 		cli.PrintAccount(out, r.Account)
 		r.printSourcesAndLink(out)
 	}

@@ -7,7 +7,21 @@ import (
 	"unicode"
 
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
+
+// PrintTimeline draws a timeline under a heading, and follows it with an empty line. It prints
+// nothing if the timeline is nil.
+func PrintTimeline(out io.Writer, t *timeline.Timeline) {
+	if t == nil {
+		return
+	}
+	fmt.Fprintln(out, "Timeline:")
+	for _, line := range t.Text() {
+		fmt.Fprintln(out, "  "+strings.Map(replaceControl, line))
+	}
+	fmt.Fprintln(out)
+}
 
 // PrintAccount lists the account of a trace under a heading, and follows it with an empty line. It
 // prints nothing if the trace has no account.

@@ -152,6 +152,12 @@ func (f *runFlags) showTrace(w io.Writer, s *scenarioInput) error {
 	case f.svg:
 		out.Write(drawTrace(r, &diagram.SVG{Title: "A recorded run"}))
 	default:
+		// The account and the events are still worth showing without the timeline.
+		picture, err := flight.TimelineOf(r.Log)
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "synod: warning: %s: %v\n", s.name, err)
+		}
+		cli.PrintTimeline(out, picture)
 		cli.PrintAccount(out, flight.AccountOf(r.Log))
 		if events := flight.CountEvents(r.Log); events > 0 {
 			fmt.Fprintf(out, "%s is a trace of %d events at %d nodes. `synod run --svg` draws it.\n",

@@ -1,0 +1,287 @@
+package account
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/internal/timeline"
+)
+
+// A Band is a span of a timeline, before the layout has merged it with others.
+type Band struct {
+	Node     uint8 // 0 for the cluster's lane
+	Kind     timeline.Kind
+	From, To Time
+
+	// Peers are the nodes that do not hear Node, in a band of the kind Unheard.
+	Peers []uint8
+	// Condition is the name of a health condition, or UnnamedCondition. A band of the kind Unknown
+	// has it too if the condition may have lasted, because its end is not recorded.
+	Condition string
+	// IsHearsay marks a band of the kind Leading that only the recordings of other nodes show.
+	IsHearsay bool
+	// Typical is the median time of the slow commands, in a band of the kind Slow.
+	Typical Time
+	// These say that the true span may be longer or shorter than the band.
+	MayBeLonger, MayBeShorter bool
+}
+
+// UnnamedCondition stands for the name of a condition that an older release has recorded.
+const UnnamedCondition = "a health condition"
+
+func (b *Band) span() span { return span{b.From, b.To} }
+
+func (b *Band) outage() outage {
+	return outage{span: b.span(), mayBeLonger: b.MayBeLonger, mayBeShorter: b.MayBeShorter}
+}
+
+func newBand(id uint8, kind timeline.Kind, s span) Band {
+	return Band{Node: id, Kind: kind, From: s.from, To: s.to}
+}
+
+func outageBand(kind timeline.Kind, o outage) Band {
+	b := newBand(0, kind, o.span)
+	b.MayBeLonger = o.mayBeLonger
+	b.MayBeShorter = o.mayBeShorter
+	return b
+}
+
+// Bands returns the bands of all lanes from since on, in the order of their beginnings.
+func (h *History) Bands(since Time) []Band {
+	if len(h.nodes) == 0 {
+		return nil
+	}
+	period := h.periodFrom(since)
+
+	all := slices.Concat(h.clusterBands(period), h.unheardBands(), h.conditionBands())
+	for _, id := range h.laneNodes(period) {
+		all = append(all, h.stateBands(id, period)...)
+	}
+
+	var clipped []Band
+	for _, b := range all {
+		// A band that only touches the period's end remains, because the end may be its cause.
+		if b.From > period.to || (b.To <= period.from && b.From < period.from) {
+			continue
+		}
+		if b.From < period.from {
+			b.From = period.from
+			b.MayBeLonger = true
+		}
+		b.To = min(b.To, period.to)
+		clipped = append(clipped, b)
+	}
+	slices.SortStableFunc(clipped, func(a, b Band) int { return cmp.Compare(a.From, b.From) })
+	return clipped
+}
+
+// laneNodes returns the nodes that have a lane, in the order of their numbers.
+func (h *History) laneNodes(period span) []uint8 {
+	ids := h.nodesWithoutRecording(period)
+	for _, n := range h.nodes {
+		ids = append(ids, n.Node)
+	}
+	for _, t := range h.terms {
+		if t.to > period.from {
+			ids = append(ids, t.leader())
+		}
+	}
+	for _, s := range h.silences {
+		if s.to > period.from {
+			ids = append(ids, s.sender)
+		}
+	}
+
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id uint8) bool { return id == 0 })
+}
+
+func (h *History) clusterBands(period span) (all []Band) {
+	known := slices.Clone(h.led)
+	for _, o := range h.certainOutages() {
+		all = append(all, outageBand(timeline.NoLeader, o))
+		known = append(known, o.span)
+	}
+	for _, o := range h.quorumLosses() {
+		all = append(all, outageBand(timeline.NoQuorum, o))
+		known = append(known, o.span)
+	}
+	all = append(all, h.unknownBands(0, period, unite(known))...)
+
+	for _, s := range h.slowPeriods(span{period.from, forever}) {
+		b := newBand(0, timeline.Slow, s.span)
+		b.Typical, _ = s.times()
+		all = append(all, b)
+	}
+	return all
+}
+
+// unknownBands returns the parts of a period that are not known.
+func (h *History) unknownBands(id uint8, period span, known spans) (all []Band) {
+	for _, s := range period.without(known) {
+		// Recordings begin and end between two heartbeats, and not at the same moment.
+		isAtOneEdge := (s.from == period.from) != (s.to == period.to)
+		if !isAtOneEdge || s.length() > h.patience {
+			all = append(all, newBand(id, timeline.Unknown, s))
+		}
+	}
+	return all
+}
+
+// stateBands returns the times in which a node leads, is down, is paused or is not recorded.
+func (h *History) stateBands(id uint8, period span) (all []Band) {
+	var covered, absent spans
+	if n := h.node(id); n != nil {
+		covered = n.covered
+		absent = n.absent
+		all = n.absenceBands()
+	}
+	unknown := h.unknownBands(id, period, covered)
+	all = append(all, unknown...)
+
+	var unrecorded spans
+	for _, b := range unknown {
+		gap := b.span()
+		if gap.to == period.to {
+			gap.to = forever
+		}
+		unrecorded = append(unrecorded, gap)
+	}
+	var leading []span
+	for _, t := range h.terms {
+		if t.leader() == id {
+			leading = append(leading, span{h.electionTime(t), t.to}.without(absent)...)
+		}
+	}
+
+	for _, s := range unite(leading) {
+		for _, part := range s.without(unrecorded) {
+			all = append(all, newBand(id, timeline.Leading, part))
+		}
+		for _, gap := range unrecorded.overlapping(s) {
+			// A term can outlast the recording because nothing shows its end, which is no evidence.
+			if part := s.clip(gap).clip(period); h.isSeenByPeers(id, part) {
+				b := newBand(id, timeline.Leading, part)
+				b.IsHearsay = true
+				all = append(all, b)
+			}
+		}
+	}
+	return all
+}
+
+// isSeenByPeers reports whether any other recording covers a part of a span.
+func (h *History) isSeenByPeers(id uint8, s span) bool {
+	return slices.ContainsFunc(h.nodes, func(n *node) bool {
+		return n.Node != id && slices.ContainsFunc(n.covered.overlapping(s), func(covered span) bool {
+			return len(covered.clip(s).without(n.absent)) > 0
+		})
+	})
+}
+
+func (n *node) absenceBands() (all []Band) {
+	for _, pause := range n.pauses {
+		all = append(all, newBand(n.Node, timeline.Paused, pause))
+	}
+	for _, p := range n.processes {
+		// This band is empty if the process may have run until the next one started. It still marks a
+		// death.
+		absence := span{p.endsBy, max(p.endsBy, p.returnsAt)}
+		switch {
+		case p.ending == frozen:
+			all = append(all, newBand(n.Node, timeline.Paused, absence))
+		case p.isKnownToEnd():
+			b := newBand(n.Node, timeline.Down, absence)
+			b.MayBeLonger = p.endsAt < p.endsBy
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// unheardBands returns the silences that no death or pause explains. Peers that miss a node at about
+// the same times share a band, which covers the time that they have in common.
+func (h *History) unheardBands() (all []Band) {
+	latest := map[uint8]int{} // 1 + the index of each sender's newest band
+	for _, s := range h.unexplainedSilences() {
+		if i := latest[s.sender] - 1; i >= 0 {
+			b := &all[i]
+			common := b.span().clip(s.span)
+			isSimultaneous := s.from-b.From < h.patience && max(s.to-b.To, b.To-s.to) < reconnectTime
+			if isSimultaneous && common.length() > h.patience {
+				b.From = common.from
+				b.To = common.to
+				b.Peers = append(b.Peers, s.receiver)
+				continue
+			}
+		}
+
+		b := newBand(s.sender, timeline.Unheard, s.span)
+		b.Peers = []uint8{s.receiver}
+		all = append(all, b)
+		latest[s.sender] = len(all)
+	}
+	return all
+}
+
+// conditionBands returns the health conditions by their names. Those that every node reports about
+// the whole cluster go into its lane.
+func (h *History) conditionBands() (all []Band) {
+	type subject struct {
+		node uint8
+		name string
+	}
+	bySubject := map[subject][]*episode{}
+	for _, e := range h.episodes {
+		key := subject{e.node, cmp.Or(string(e.name), UnnamedCondition)}
+		if e.name.Kind().Scope == health.OfCluster {
+			key.node = 0
+		}
+		bySubject[key] = append(bySubject[key], e)
+	}
+
+	subjects := slices.SortedFunc(maps.Keys(bySubject), func(a, b subject) int {
+		return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.name, b.name))
+	})
+	for _, key := range subjects {
+		for _, b := range h.bandsOfEpisodes(key.node, bySubject[key]) {
+			b.Condition = key.name
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// bandsOfEpisodes unites the episodes of one condition.
+func (h *History) bandsOfEpisodes(lane uint8, episodes []*episode) (all []Band) {
+	var reported, possible []span
+	for _, e := range episodes {
+		// An older release records only the moment of the onset.
+		s := span{e.from, max(e.to, e.from+1)}
+		if h.lastsToTheEnd(e) && h.period.to-s.to < maxUnwritten {
+			s.to = max(s.to, h.period.to)
+		}
+		reported = append(reported, s)
+		possible = append(possible, span{s.to, e.mayLastUntil})
+	}
+	certain := unite(reported)
+	uncertain := unite(possible)
+
+	kind := timeline.Warning
+	if episodes[0].severity() == health.Critical {
+		kind = timeline.Critical
+	}
+	for _, s := range certain {
+		b := newBand(lane, kind, s)
+		b.MayBeLonger = uncertain.contains(s.to)
+		all = append(all, b)
+	}
+	for _, s := range uncertain {
+		for _, part := range s.without(certain) {
+			all = append(all, newBand(lane, timeline.Unknown, part))
+		}
+	}
+	return all
+}

@@ -1,0 +1,89 @@
+package account
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// minRepetitions is the number of similar facts from which one line can stand for all of them.
+const minRepetitions = 3
+
+// repeatedClauses holds the singular and the plural that describe the repetitions of each topic. A
+// topic without an entry is not folded. Health reports count their own repetitions.
+var repeatedClauses = [omissions][2]string{
+	emptyStarts:    {"{nodes} starts without any data", "{nodes} start without any data"},
+	starts:         {"{nodes} starts", "{nodes} start"},
+	returns:        {"{nodes} regains contact", "{nodes} regain contact"},
+	elections:      {"the cluster elects a leader", ""},
+	shutdowns:      {"{nodes} shuts down", "{nodes} shut down"},
+	deaths:         {"{nodes} ends without a shutdown", "{nodes} end without a shutdown"},
+	pauses:         {"{nodes} pauses", "{nodes} pause"},
+	disappearances: {"{nodes} falls silent", "{nodes} fall silent"},
+	cuts:           {"{nodes} loses contact with a peer", "{nodes} lose contact with a peer"},
+	quorumLosses:   {"the cluster loses its quorum", ""},
+}
+
+// repetitions returns the groups of facts that say the same about the same nodes, the largest first.
+func repetitions(facts []*fact) (groups [][]*fact) {
+	type subject struct {
+		topic            topic
+		nodes, quotation string
+	}
+	index := map[subject]int{}
+	for _, f := range facts {
+		clauses := repeatedClauses[f.topic]
+		if clauses[0] == "" {
+			continue
+		}
+		key := subject{topic: f.topic, quotation: f.quotation}
+		// A clause without a plural is about the whole cluster.
+		if clauses[1] != "" {
+			key.nodes = nodesText(f.nodes, 0)
+		}
+
+		i, isKnown := index[key]
+		if !isKnown {
+			i = len(groups)
+			index[key] = i
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], f)
+	}
+
+	groups = slices.DeleteFunc(groups, func(g []*fact) bool { return len(g) < minRepetitions })
+	slices.SortStableFunc(groups, func(a, b []*fact) int { return cmp.Compare(len(b), len(a)) })
+	return groups
+}
+
+// fold returns one fact for a group of repetitions.
+func fold(group []*fact) *fact {
+	first := group[0]
+	f := &fact{
+		at:        first.at,
+		topic:     first.topic,
+		nodes:     first.nodes,
+		leader:    first.leader,
+		singular:  repeatedClauses[first.topic][0],
+		plural:    repeatedClauses[first.topic][1],
+		quotation: first.quotation,
+		closing:   fmt.Sprintf(" %d times from here to {by}", len(group)),
+		by:        group[len(group)-1].at,
+		folded:    group,
+	}
+	// Only a shutdown has a quotation, which is its error.
+	if first.quotation != "" {
+		f.singular = first.singular
+		f.plural = first.plural
+	}
+
+	for _, member := range group {
+		if member.leader != f.leader {
+			f.leader = 0
+		}
+		f.isFault = f.isFault || member.isFault
+		f.isCritical = f.isCritical || member.isCritical
+		f.beginsIncident = f.beginsIncident || member.beginsIncident
+	}
+	return f
+}

@@ -1,0 +1,121 @@
+package flight
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+func (c *scriptedCluster) pause(node int, d time.Duration) {
+	c.silent[node] = true
+	c.run(d)
+	c.silent[node] = false
+}
+
+func (c *scriptedCluster) restartRepeatedly(node, times int) {
+	for range times {
+		c.run(4 * time.Second)
+		c.note(node, "stops")
+		c.pause(node, time.Second)
+		c.restart(node)
+	}
+	c.run(4 * time.Second)
+}
+
+// loseQuorum kills nodes 1 and 2, and lets node 1 lead again six seconds later.
+func (c *scriptedCluster) loseQuorum() {
+	c.silent[2] = true
+	c.pause(1, 6*time.Second)
+	c.restart(1)
+	c.restart(2)
+	c.run(500 * time.Millisecond)
+	c.elect(1)
+}
+
+func TestRepetitionsAreFoldedBeforeAnythingIsOmitted(t *testing.T) {
+	c := newScriptedCluster()
+	for range 30 {
+		c.run(time.Second)
+		c.pause(2, 700*time.Millisecond)
+	}
+	c.run(time.Second)
+	require.Equal(t, []string{
+		"10:09:01.0  Node 2 pauses 30 times from here to 10:09:50.3.",
+		"At the end of the trace, node 1 leads.",
+	}, c.account(0)[1:])
+}
+
+func TestOnlyOutageIsListedAmongHarmlessRestarts(t *testing.T) {
+	c := newScriptedCluster()
+	c.restartRepeatedly(3, 4)
+	c.loseQuorum()
+	c.restartRepeatedly(3, 8)
+
+	text := c.accountText()
+	require.Contains(t, text, "Node 3 shuts down 12 times")
+	require.Contains(t, text, "10:09:24.0  Nodes 1 (the leader) and 2 fall silent")
+	require.Contains(t, text, "The cluster has no quorum for 6.0 s.")
+	require.Contains(t, text, "Node 1 leads again, after 6.5 s without a working leader.")
+}
+
+func TestShortenedAccountKeepsTheLongestOutageAndCriticalConditions(t *testing.T) {
+	c := newScriptedCluster()
+	c.restartRepeatedly(3, 1)
+	c.suffer(3, health.DiskFull, 2*time.Second)
+	c.loseQuorum()
+	c.run(5 * time.Second)
+	for range 2 {
+		c.isolate(3, true)
+		c.run(2 * time.Second)
+		c.isolate(3, false)
+		c.run(5 * time.Second)
+	}
+	for _, warning := range []health.Name{health.Overloaded, health.SnapshotFailed, health.ClocksDiffer} {
+		for node := 1; node <= 3; node++ {
+			c.suffer(node, warning, 2*time.Second)
+		}
+	}
+
+	require.Len(t, c.account(0), account.MaxLines)
+	text := c.accountText()
+	require.Contains(t, text, "Node 3 reports "+fullDisk)
+	require.Contains(t, text, "Nodes 1 (the leader) and 2 fall silent")
+	require.Contains(t, text, "after 6.5 s without a working leader")
+	require.Contains(t, text,
+		"only counts 3 restarts, 2 returns of a node, 3 health reports, 1 shutdown and 2 silences between nodes.")
+}
+
+func TestCriticalConditionsThatDoNotFitAreNamed(t *testing.T) {
+	c := newScriptedCluster()
+	var names []health.Name
+	for _, k := range health.Table {
+		if k.IsRecorded() && k.Severity == health.Critical && k.Name != health.NotBootstrapped {
+			names = append(names, k.Name)
+			c.suffer(2, k.Name, 2*time.Second)
+		}
+	}
+	text := c.accountText()
+	for _, name := range names {
+		require.Contains(t, text, name)
+	}
+}
+
+func TestElectionsOfAFlappingClusterAreAllCounted(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	for range 40 {
+		old := c.leader
+		c.isolate(old, true)
+		c.run(time.Second)
+		c.elect(old%3 + 1)
+		c.run(time.Second)
+		c.isolate(old, false)
+		c.run(2 * time.Second)
+	}
+	require.LessOrEqual(t, len(c.account(0)), account.MaxLines)
+	require.Contains(t, c.accountText(), "The cluster elects a leader 40 times")
+}

@@ -1,0 +1,141 @@
+package flight
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/internal/timeline"
+)
+
+// timeline returns the timeline that a reader of the trace's file gets.
+func (c *scriptedCluster) timeline(t *testing.T, nodes ...int) *timeline.Timeline {
+	picture, err := TimelineOf(readTraceFile(c.merge(0, nodes...).Lines()))
+	require.NoError(t, err)
+	return picture
+}
+
+func captionsOf(picture *timeline.Timeline) (all []string) {
+	for _, lane := range picture.Lanes {
+		for _, row := range lane.Rows {
+			for _, caption := range row.Captions {
+				all = append(all, lane.Name+": "+caption.Text)
+			}
+		}
+	}
+	return all
+}
+
+func TestTimelineShowsAnOutageWithItsCause(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.loseQuorum()
+	c.run(5 * time.Second)
+	c.suffer(3, health.DiskFull, 4*time.Second)
+	c.cut[1][3] = true
+	c.run(3 * time.Second)
+	require.Equal(t, []string{
+		"cluster: no working leader for 6.5 s, from 10:09:10.0",
+		"cluster: no quorum for 6.0 s, from 10:09:10.0",
+		"node 1: leads at times, for 21.9 s in all",
+		"node 1: down for 6.0 s, from 10:09:10.0",
+		"node 1: unheard by node 3 for 3.0 s, from 10:09:25.5 to the end",
+		"node 2: down for 6.0 s, from 10:09:10.0",
+		"node 3: disk_full for 4.0 s, from 10:09:21.5",
+	}, captionsOf(c.timeline(t)))
+}
+
+func TestBriefFailoverHasABandInALongTrace(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Minute)
+	c.note(1, "stops")
+	c.silent[1] = true
+	c.now = c.now.Add(20 * time.Millisecond)
+	c.elect(2)
+	c.run(5 * time.Minute)
+
+	picture := c.timeline(t)
+	band := picture.Lanes[0].Rows[0].Bands[0]
+	require.Equal(t, timeline.NoLeader, band.Kind)
+	require.InDelta(t, 20, band.To-band.From, 1)
+	require.Regexp(t, `(?m)^cluster +-+N-+$`, strings.Join(picture.Text(), "\n"))
+}
+
+func TestTimeWithoutARecordingIsUnknownButIdleTimeIsNot(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.idle(3 * time.Minute)
+	c.run(10 * time.Second)
+	require.Equal(t, []string{"node 1: leads for the whole period"}, captionsOf(c.timeline(t)))
+
+	require.Equal(t, []string{
+		"node 1: not recorded for the whole period",
+		"node 1: seen to lead for the whole period",
+	}, captionsOf(c.timeline(t, 2, 3)))
+
+	c.withoutRecording(3, func() { c.run(20 * time.Second) })
+	require.Contains(t, captionsOf(c.timeline(t)), "node 3: not recorded for 20.0 s, from 10:12:20.0 to the end")
+}
+
+func TestTimelineHasNamesOfConditionsButNoDetails(t *testing.T) {
+	c := newScriptedCluster()
+	c.isOld[3] = true
+	c.record(2, "note", `,"note":"says: cannot connect to db.example.com:2380","condition":"peer_refused 2>1"`)
+	c.note(3, "says: cannot write /srv/secret")
+	c.report(1, "says", health.AlarmNoSpace)
+	c.run(5 * time.Second)
+
+	picture := c.timeline(t)
+	require.NotRegexp(t, "example|secret", picture.Encode())
+	require.Subset(t, captionsOf(picture), []string{
+		"cluster: alarm_nospace for the whole period",
+		"node 2: peer_refused for the whole period",
+		"node 3: its release records only some conditions",
+		"node 3: a health condition may last for the whole period",
+	})
+}
+
+func TestDenseBandsAreMergedWithTheirCount(t *testing.T) {
+	const pauses = 500
+	c := newScriptedCluster()
+	for range pauses {
+		c.run(time.Second)
+		c.pause(1, 600*time.Millisecond)
+	}
+	c.run(time.Second)
+
+	picture := c.timeline(t)
+	counted := 0
+	for _, b := range picture.Lanes[1].Rows[0].Bands {
+		if b.Kind == timeline.Paused {
+			counted += max(b.Count, 1)
+		}
+	}
+	require.Equal(t, pauses, counted)
+	require.Less(t, len(picture.Encode()), 16<<10)
+}
+
+func TestTimelineStaysSmallWithManyConditions(t *testing.T) {
+	c := newScriptedCluster()
+	for i := range 300 {
+		c.suffer(1+i%3, health.Name(fmt.Sprint("condition_", i%100)), 2*time.Second)
+	}
+	picture := c.timeline(t)
+	require.Less(t, len(picture.Encode()), 16<<10)
+	require.Contains(t, strings.Join(captionsOf(picture), "\n"), "and 94 more")
+}
+
+func TestAbridgedTraceKeepsItsTimeline(t *testing.T) {
+	c := newScriptedCluster()
+	c.failOver()
+	c.run(5 * time.Second)
+	merged := c.merge(0)
+	excerpt := Abridge(merged.Log, func([]byte) bool { return false })
+	picture, err := TimelineOf(readTraceFile(excerpt.Lines))
+	require.NoError(t, err)
+	require.Equal(t, merged.Timeline, picture)
+}
