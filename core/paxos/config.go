@@ -113,18 +113,7 @@ func (c *Config) validate() error {
 
 // Bytes estimates how much memory a replica with this configuration uses. Open allocates all of it,
 // except that payload buffers of several MiB grow on demand.
-func (c *Config) Bytes() int {
-	l := &c.Genesis.Limits
-	// The terms are the bytes per slot for: its metadata in two ring buffers, two entries in the
-	// output, and a pending command with its hash table entries and its outcome.
-	perSlot := 64 + 64 + 48*2 + 24 + 8 + 24
-	fixed := 64 << 10
-	return fixed +
-		l.Window*perSlot +
-		logRingBytes(l) + logRingBytes(phase1BufferLimits(l)) +
-		maxBufferedWALRecords(l)*(2*72+MaxNodes*88) + // records and their messages
-		maxNonWALBatchesPerDrain*l.BatchEntries*48 // further batches
-}
+func (c *Config) Bytes() int { return int(min(c.Genesis.Limits.replicaBytes(), maxInt)) }
 
 // appendNodeIdentity appends the payload of a Format record, which identifies the owner of a log.
 // It holds the node ID, the incarnation, the disk ID and the cluster's initial configuration.

@@ -4,6 +4,9 @@ import "errors"
 
 // Limits are the size limits of a cluster, which are fixed at bootstrap. They must be the same on
 // all nodes, because every node must be able to store any value that another node has accepted.
+//
+// On a 32-bit platform, limits are also invalid if a replica could need 2 GiB or more with them
+// (see [Config.Bytes]). A WindowBytes of 128 MiB fits, and one of 256 MiB does not.
 type Limits struct {
 	// Window is the maximum number of undecided slots, also called α. It must be a power of two.
 	Window int
@@ -28,6 +31,7 @@ func OneSlot(entryBytes int) Limits {
 const (
 	maxWindowSlots = 1 << 20
 	maxWindowBytes = 1 << 30
+	maxInt         = int64(^uint(0) >> 1)
 )
 
 var (
@@ -37,6 +41,8 @@ var (
 	errInvalidWindowBytes = errors.New("paxos: limits: WindowBytes must be between 2 x EntryBytes and 2^30")
 	errInvalidBatchLimits = errors.New(
 		"paxos: limits: BatchEntries must be between 1 and Window, and BatchBytes must be between EntryBytes and WindowBytes")
+	errLimitsOverflow = errors.New(
+		"paxos: limits: a replica could need 2 GiB or more, which is too much for a 32-bit platform; lower WindowBytes or Window, or raise BatchEntries")
 )
 
 // MessageBytes returns the maximum size of an encoded message.
@@ -58,14 +64,31 @@ func (l *Limits) validate() error {
 		return errInvalidWindowSize
 	case l.EntryBytes < 1:
 		return errInvalidEntryLimit
-	case l.WindowBytes < 2*l.EntryBytes || l.WindowBytes > maxWindowBytes:
+	case l.WindowBytes/2 < l.EntryBytes || l.WindowBytes > maxWindowBytes:
 		return errInvalidWindowBytes
 	case l.BatchEntries < 1 || l.BatchEntries > l.Window:
 		return errInvalidBatchLimits
 	case l.BatchBytes < l.EntryBytes || l.BatchBytes > l.WindowBytes:
 		return errInvalidBatchLimits
+	// Every size that is derived from the limits is below this total, so none of them overflows
+	// if the total fits in an int.
+	case l.replicaBytes() > maxInt:
+		return errLimitsOverflow
 	}
 	return nil
+}
+
+// replicaBytes estimates the memory of a replica whose payload buffers have their full size.
+func (l *Limits) replicaBytes() int64 {
+	// The terms are the bytes per slot for: its metadata in two ring buffers, two entries in the
+	// output, and a pending command with its hash table entries and its outcome.
+	const perSlot = 64 + 64 + 48*2 + 24 + 8 + 24
+	const fixed = 64 << 10
+	return fixed +
+		int64(l.Window)*perSlot +
+		logRingBytes(l) + logRingBytes(phase1BufferLimits(l)) +
+		int64(maxBufferedWALRecords(l))*(2*72+MaxNodes*88) + // records and their messages
+		maxNonWALBatchesPerDrain*int64(l.BatchEntries)*48 // further batches
 }
 
 // maxPayload returns the maximum Data size of any entry, whether command or configuration.

@@ -54,7 +54,7 @@ func reuseLogRing(old *logRing, l *Limits) *logRing {
 
 // init empties the ring and sizes it for limits l.
 func (lr *logRing) init(l *Limits) {
-	n := payloadBufferBytes(l)
+	n := int(payloadBufferBytes(l))
 	*lr = logRing{
 		headers:        reuseSlice(lr.headers, l.Window),
 		entries:        reuseSlice(lr.entries, l.Window),
@@ -78,9 +78,11 @@ func (lr *logRing) init(l *Limits) {
 // the undelivered slots, up to WindowBytes / 4 of cached older payloads, and some free space.
 // Replay can need up to twice WindowBytes: the slots that were undecided when a record was written,
 // plus those that were chosen since the previous record.
-func payloadBufferBytes(l *Limits) int { return 2*(l.WindowBytes-l.EntryBytes) + 3*l.maxPayload() }
+func payloadBufferBytes(l *Limits) int64 {
+	return 2*int64(l.WindowBytes-l.EntryBytes) + 3*int64(l.maxPayload())
+}
 
-func logRingBytes(l *Limits) int { return l.Window*(24+48) + 2*payloadBufferBytes(l) }
+func logRingBytes(l *Limits) int64 { return int64(l.Window)*(24+48) + 2*payloadBufferBytes(l) }
 
 // headerForSlot returns the metadata of slot s, or nil if the ring buffer does not hold that slot.
 func (lr *logRing) headerForSlot(s Slot) *slotHeader {

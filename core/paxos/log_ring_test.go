@@ -3,6 +3,7 @@ package paxos
 import (
 	"bytes"
 	"math/rand"
+	"strconv"
 	"testing"
 	"unsafe"
 
@@ -187,10 +188,18 @@ func TestRingBufferKeepsAnEntryWhileItsLogRecordIsBeingBuilt(t *testing.T) {
 
 // Config.Bytes assumes these struct sizes.
 func TestStructSizesMatchTheMemoryEstimate(t *testing.T) {
-	require.EqualValues(t, 88, unsafe.Sizeof(Message{}))
-	require.EqualValues(t, 48, unsafe.Sizeof(Entry{}))
-	require.EqualValues(t, 72, unsafe.Sizeof(Record{}))
-	require.EqualValues(t, 24, unsafe.Sizeof(slotHeader{}))
+	for estimate, size := range map[uintptr]uintptr{
+		88: unsafe.Sizeof(Message{}),
+		48: unsafe.Sizeof(Entry{}),
+		72: unsafe.Sizeof(Record{}),
+		24: unsafe.Sizeof(slotHeader{}),
+	} {
+		if strconv.IntSize == 64 {
+			require.Equal(t, estimate, size)
+		} else { // slices and padding are smaller, so the estimate is an upper bound
+			require.LessOrEqual(t, size, estimate)
+		}
+	}
 }
 
 // Slots that are far apart can share a position in the ring buffer. The older one must not evict
