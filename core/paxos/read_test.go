@@ -234,3 +234,24 @@ func TestLeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
 	require.Empty(t, old.pendingReads, "each of its reads ended")
 	require.False(t, old.r.Votes())
 }
+
+// A driver may pass in messages while it is still answering the reads of the last Output.
+func TestReadResultsSurviveLaterInput(t *testing.T) {
+	s := newSolo(t, 3, 0)
+	s.elect(1)
+	rounds := []uint64{s.read(), s.read(), s.read(), s.read()}
+	s.step(s.readOK(1, rounds[0]))
+	for i, next := range rounds[1:] {
+		results := s.drain().Reads
+		s.step(s.readOK(1, next))
+		require.Equal(t, []Confirmed{{rounds[i], 0, Never, Taken}}, results)
+	}
+
+	// Losing the leadership also produces a result, which fails the read that is still pending.
+	s.r.Read(s.now)
+	results := s.drain().Reads
+	s.step(Message{Kind: Nack, From: 2, To: 0, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
+		VBallot: NewBallot(s.r.Ballot().Round()+1, 1, 2)})
+	require.Equal(t, []Confirmed{{rounds[3], 0, Never, Taken}}, results)
+	require.Equal(t, []Confirmed{{rounds[3] + 1, 0, 0, NotLeader}}, s.drain().Reads)
+}
