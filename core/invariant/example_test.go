@@ -22,11 +22,12 @@ func Example() {
 	fmt.Printf("violation: %q\n", c.checker.Violation())
 
 	c.nodes[0].log = nil
+	c.nodes[0].snapshot = nil
 	c.nodes[0].start()
 	fmt.Println("violation:", c.checker.Violation())
 	// Output:
 	// violation: ""
-	// violation: has forgotten a promise after a restart (invariant "durable")
+	// violation: node 0 has forgotten a promise after a restart (invariant "durable")
 }
 
 type testCluster struct {
@@ -38,10 +39,11 @@ type testCluster struct {
 // A node is a driver without a state machine, so its snapshots hold only the replica's record.
 type node struct {
 	*testCluster
-	config  paxos.Config
-	replica *paxos.Replica
-	log     [][]byte
-	offered []byte // a snapshot from a peer
+	config   paxos.Config
+	replica  *paxos.Replica
+	log      [][]byte
+	snapshot []byte // the stored snapshot
+	offered  []byte // a snapshot from a peer
 }
 
 func newTestCluster() *testCluster {
@@ -49,7 +51,7 @@ func newTestCluster() *testCluster {
 		Window: 64, EntryBytes: 64, WindowBytes: 4096, BatchEntries: 16, BatchBytes: 1024}}
 	c := new(testCluster)
 	for i := range c.nodes {
-		config := paxos.Config{Node: paxos.NodeID(i), Life: 1, Seed: uint64(i), Rules: 2}
+		config := paxos.Config{Node: paxos.NodeID(i), Seed: uint64(i), Rules: 2}
 		rand.Read(config.Disk[:])
 		genesis.Founders[i] = config.Disk
 		c.nodes[i] = &node{testCluster: c, config: config}
@@ -79,7 +81,11 @@ func (n *node) start() {
 	var err error
 	n.replica, err = paxos.Open(&n.config)
 	check(err)
-	for _, b := range n.log {
+	records := n.log
+	if n.snapshot != nil { // it is replayed after the log's first record
+		records = slices.Concat(n.log[:1], [][]byte{n.snapshot}, n.log[1:])
+	}
+	for _, b := range records {
 		rec := n.decode(b)
 		n.checker.Replayed(n.config.Disk, rec)
 		check(n.replica.Replay(rec))
@@ -112,21 +118,37 @@ func (n *node) drain() {
 	}
 }
 
+// install installs a peer's snapshot, which may be delayed or repeated. All nodes here belong to
+// one cluster. A real driver first compares the sender's cluster ID with its own.
 func (n *node) install() {
-	if n.offered == nil {
+	offered := n.offered
+	n.offered = nil
+	if offered == nil || n.replica.Durable() == 0 {
 		return
 	}
-	check(n.replica.Installed(n.decode(n.offered)))
-	n.truncate() // stores the snapshot before any output can depend on it
-	n.offered = nil
+	rec := n.decode(offered)
+	if rec.Chosen <= n.replica.Prefix() {
+		return
+	}
+
+	n.snapshot = offered // a real driver syncs it here
+	n.drain()
+	if rec.Chosen <= n.replica.Prefix() { // the replica has caught up in the meantime
+		return
+	}
+
+	check(n.replica.Installed(rec)) // a real driver now loads the snapshot's state
+	n.drain()
 }
 
-// truncate replaces the beginning of the log with a header and a snapshot.
+// truncate stores a snapshot, and replaces the beginning of the log with a header.
 func (n *node) truncate() {
 	var snapshot, header paxos.Record
 	if !n.replica.Checkpoint(&snapshot) {
 		return
 	}
+	n.snapshot = paxos.AppendRecord(nil, &snapshot)
+
 	n.replica.Header(&header)
 	header.LSN = 0
 	kept := n.log
@@ -137,8 +159,7 @@ func (n *node) truncate() {
 		}
 		header.LSN = max(header.LSN, rec.LSN)
 	}
-	front := [][]byte{paxos.AppendRecord(nil, &header), paxos.AppendRecord(nil, &snapshot)}
-	n.log = slices.Concat(front, kept)
+	n.log = slices.Concat([][]byte{paxos.AppendRecord(nil, &header)}, kept)
 	n.replica.Snapshotted(snapshot.Chosen)
 }
 

@@ -31,6 +31,7 @@ func countDisksInSet(s diskBitSet) int { return bits.OnesCount64(uint64(s)) }
 type replicaState struct {
 	diskID          paxos.DiskID
 	diskSetBit      diskBitSet
+	node            paxos.NodeID       // the node that uses the disk, or NoNode if it is not known yet
 	promised        paxos.Ballot       // the highest ballot in a durable record
 	unsyncedRecords []pendingLogRecord // records that are not durable yet
 	pendingReads    []pendingRead      // reads that are not confirmed yet
@@ -40,6 +41,13 @@ type replicaState struct {
 	deliveredSlot         paxos.Slot // the last chosen slot returned for execution
 	installedSnapshotSlot paxos.Slot // the last slot skipped by installing a snapshot
 	loggedSnapshotSlot    paxos.Slot // slot of the last snapshot that the log records as installed
+}
+
+// noteNode records that the disk seems to belong to node n, unless its node is already known.
+func (s *replicaState) noteNode(n paxos.NodeID) {
+	if s.node == paxos.NoNode {
+		s.node = n
+	}
 }
 
 // A pendingLogRecord describes a log record, leaving out its entries.
@@ -118,8 +126,9 @@ func (h *voteHistory) replicaByDiskID(id paxos.DiskID) *replicaState {
 			return d
 		}
 	}
-	h.replicas = append(h.replicas, &replicaState{diskID: id, diskSetBit: 1 << len(h.replicas)})
-	return h.replicas[len(h.replicas)-1]
+	d := &replicaState{diskID: id, diskSetBit: 1 << len(h.replicas), node: paxos.NoNode}
+	h.replicas = append(h.replicas, d)
+	return d
 }
 
 func (h *voteHistory) stateOfBallot(b paxos.Ballot) *ballotState {
@@ -147,7 +156,9 @@ func (h *voteHistory) findProposal(s paxos.Slot, b paxos.Ballot) *proposal {
 func (h *voteHistory) addMembership(from paxos.Slot, m *paxos.Members) {
 	e := membershipEpoch{firstSlot: from, members: *m}
 	for n := m.Voters().Next(0); n != paxos.NoNode; n = m.Voters().Next(n + 1) {
-		e.voters |= h.replicaByDiskID(m.Disk(n)).diskSetBit
+		d := h.replicaByDiskID(m.Disk(n))
+		d.noteNode(n)
+		e.voters |= d.diskSetBit
 	}
 	h.memberships = append(h.memberships, e)
 }

@@ -8,7 +8,7 @@
 // itself. It derives the chosen entries from the durable votes on all disks, and never relies on a
 // replica's own view.
 //
-// A violation is reported under the name of one of these invariants:
+// A violation names the node at which it appeared, and one of these invariants:
 //
 //	certificate  A leader's chosen prefix never covers a slot in which its proposal lost.
 //	prepared     A proposal has promises from a prepare quorum of its slot's configuration, and
@@ -29,7 +29,8 @@
 // The invariants hold as long as disks keep their durable writes and, if leases are used, clock
 // drift stays within the configured bound. Entries are compared by a hash that includes their
 // payload. A Checker remembers every slot and ballot, so it is suitable only for simulations and
-// tests.
+// tests. It stops checking once it has seen more than 64 disks. It does not see your state machine,
+// so also compare the commands that the nodes have executed.
 package invariant
 
 import (
@@ -43,8 +44,9 @@ import (
 type Checker struct {
 	voteHistory
 	enabled         bool
-	singleReplica   bool       // only one replica is observed; see Isolate
-	maxExecutedSlot paxos.Slot // the highest slot that any replica has returned for execution
+	singleReplica   bool         // only one replica is observed; see Isolate
+	maxExecutedSlot paxos.Slot   // the highest slot that any replica has returned for execution
+	actor           paxos.NodeID // the node whose event is being checked
 	violation       string
 }
 
@@ -55,16 +57,21 @@ func New(g *paxos.Genesis) *Checker {
 	return c
 }
 
-// Violation returns a description of the first violation. It returns the description only once, and
-// otherwise returns "". The Checker stops after the first violation, because its own history is
-// unreliable from then on.
+// Violation returns a description of the first violation, such as:
+//
+//	node 2 has forgotten a promise after a restart (invariant "durable")
+//
+// The cause is usually an earlier mistake of that node's driver, such as calling Persisted too soon.
+// Violation returns the description only once, and otherwise returns "". The Checker stops after
+// the first violation, because its own history is unreliable from then on.
 func (c *Checker) Violation() string {
 	text := c.violation
 	c.violation = ""
 	return text
 }
 
-// fail records a violation of the named invariant. s is the affected slot, or 0 if there is none.
+// fail records that c.actor has violated the named invariant. s is the affected slot, or 0 if there
+// is none.
 func (c *Checker) fail(name string, s paxos.Slot, problem string) {
 	if !c.enabled {
 		return
@@ -72,24 +79,32 @@ func (c *Checker) fail(name string, s paxos.Slot, problem string) {
 	if s != 0 {
 		problem += " in slot " + strconv.FormatUint(uint64(s), 10)
 	}
+	subject := "node " + strconv.Itoa(int(c.actor))
+	if c.actor == paxos.NoNode { // the disk is in no configuration, and its replica has not run yet
+		subject = "some node"
+	}
 	c.enabled = false
-	c.violation = problem + ` (invariant "` + name + `")`
+	c.violation = subject + " " + problem + ` (invariant "` + name + `")`
 }
 
 // replicaUnlessStopped returns the Checker's state for a disk, or nil if the Checker has stopped.
-func (c *Checker) replicaUnlessStopped(id paxos.DiskID) *replicaState {
+// It makes the disk's node the subject of any violation that follows. node is the node that the
+// event names, or NoNode.
+func (c *Checker) replicaUnlessStopped(id paxos.DiskID, node paxos.NodeID) *replicaState {
 	if !c.enabled {
 		return nil
 	}
 	d := c.replicaByDiskID(id)
+	d.noteNode(node)
+	c.actor = d.node
 	c.enabled = len(c.replicas) <= maxDisks
 	return d
 }
 
-// Replayed reports a record that a restarting replica found on its disk.
+// Replayed reports a record that a restarting replica found on its disk. Call it before r.Replay.
 func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 	c.enabled = c.enabled && !c.singleReplica
-	if d := c.replicaUnlessStopped(id); d != nil {
+	if d := c.replicaUnlessStopped(id, paxos.NoNode); d != nil {
 		// After a restart, a replica executes the chosen slots above its snapshot a second time,
 		// which is not a violation.
 		d.replaying = true
@@ -99,10 +114,10 @@ func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 	}
 }
 
-// Started reports that r has replayed its log and started.
+// Started reports that r has replayed its log and started. Call it directly after r.Start.
 func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 	c.enabled = c.enabled && !c.singleReplica
-	d := c.replicaUnlessStopped(id)
+	d := c.replicaUnlessStopped(id, r.Node())
 	if d == nil {
 		return
 	}
@@ -116,9 +131,10 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 	}
 }
 
-// Persisted reports that the records up to lsn are durable.
+// Persisted reports that the records up to lsn are durable. Call it when the simulated disk has
+// really stored them, and before the replica's next Drain.
 func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
-	d := c.replicaUnlessStopped(id)
+	d := c.replicaUnlessStopped(id, paxos.NoNode)
 	n := 0
 	if d == nil {
 		return
@@ -135,7 +151,7 @@ func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
 func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 	// An Accepted reply without slots stands for no vote, and so for no promise either.
 	binds := m.Kind == paxos.Promise || (m.Kind == paxos.Accepted && m.Span.Len() > 0)
-	if d := c.replicaUnlessStopped(id); d != nil && binds {
+	if d := c.replicaUnlessStopped(id, m.From); d != nil && binds {
 		c.noteRecordDurable(d, &pendingLogRecord{kind: m.Kind, ballot: m.Ballot, span: m.Span})
 	}
 }
@@ -151,7 +167,7 @@ func (c *Checker) Isolate() { c.singleReplica = true }
 // Read tells the Checker that r.Read has started a linearizable read. round is the number that
 // r.Read returned.
 func (c *Checker) Read(id paxos.DiskID, r *paxos.Replica, round uint64) {
-	if d := c.replicaUnlessStopped(id); d != nil {
+	if d := c.replicaUnlessStopped(id, r.Node()); d != nil {
 		d.pendingReads = append(d.pendingReads, pendingRead{r.Ballot(), round, c.maxExecutedSlot})
 	}
 }
@@ -163,13 +179,15 @@ func (c *Checker) Proposed(r *paxos.Replica, refusal paxos.Refusal) {
 	// executed, or records waiting for the disk. Otherwise that refusal is a violation.
 	if refusal == paxos.Full && r.AppliedTo() == r.Prefix() && r.Durable() == r.Written() &&
 		r.Accepted(r.Prefix()+1, &e) == 0 {
+		c.actor = r.Node()
 		c.fail("full", 0, "refuses a command for lack of space, although no slot is undecided")
 	}
 }
 
-// Drained checks the output of r.Drain.
+// Drained checks the output of r.Drain. Call it after every Drain, also during a replay, and before
+// you carry out the output.
 func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
-	d := c.replicaUnlessStopped(id)
+	d := c.replicaUnlessStopped(id, r.Node())
 	if d == nil {
 		return
 	}

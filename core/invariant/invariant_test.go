@@ -95,69 +95,82 @@ func TestSnapshotImpliesNoPromise(t *testing.T) {
 	require.Empty(t, c.Violation())
 }
 
-func TestCheckerNamesTheInvariantThatEachFaultViolates(t *testing.T) {
+func TestCheckerNamesTheNodeAndTheInvariantOfEachFault(t *testing.T) {
 	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(diskID(n), &m) }
 	for name, test := range map[string]struct {
 		invariant string
+		node      string
 		steps     func(*cluster)
 	}{
-		"a promise with a gap": {"prepared", func(c *cluster) {
+		"a promise with a gap": {"prepared", "node 0", func(c *cluster) {
 			c.prepare(firstBallot, paxos.Span{Lo: 2, Hi: paxos.Forever})
 			c.vote(0, firstBallot, red)
 		}},
-		"two values at one ballot": {"proposal", func(c *cluster) {
+		"two values at one ballot": {"proposal", "node 2", func(c *cluster) {
 			c.propose()
 			c.vote(2, firstBallot, blue)
 		}},
-		"executing what only one disk holds": {"chosen", func(c *cluster) {
+		"executing what only one disk holds": {"chosen", "node 0", func(c *cluster) {
 			c.propose()
 			c.drain(0, paxos.Output{Chosen: red})
 		}},
-		"two payloads of equal length at one ballot": {"proposal", func(c *cluster) {
+		"two payloads of equal length at one ballot": {"proposal", "node 2", func(c *cluster) {
 			c.prepare(firstBallot, everySlot)
 			c.vote(0, firstBallot, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,1)")}})
 			c.vote(2, firstBallot, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,2)")}})
 		}},
-		"a witness that votes below its promise": {"durable", func(c *cluster) {
+		"a witness that votes below its promise": {"durable", "node 2", func(c *cluster) {
 			c.Believe(diskID(2), &paxos.Message{Kind: paxos.Promise, Ballot: secondBallot})
 			c.SentByWitness(diskID(2),
 				&paxos.Message{Kind: paxos.Accepted, Ballot: firstBallot, Span: slotOne})
 		}},
-		"executing a slot twice": {"chosen", func(c *cluster) {
+		"executing a slot twice": {"chosen", "node 0", func(c *cluster) {
 			c.propose()
 			c.vote(2, firstBallot, red)
 			c.drain(0, paxos.Output{Chosen: red})
 			c.drain(0, paxos.Output{Chosen: red})
 		}},
-		"certifying a proposal that lost": {"certificate", func(c *cluster) {
+		"certifying a proposal that lost": {"certificate", "node 0", func(c *cluster) {
 			c.propose()
 			c.prepare(secondBallot, everySlot)
 			c.vote(1, secondBallot, blue)
 			c.vote(2, secondBallot, blue)
 			send(c, 0, paxos.Message{Kind: paxos.Chosen, Life: 1, Ballot: firstBallot, Chosen: 1})
 		}},
-		"acknowledging before the write": {"durable", func(c *cluster) {
+		"acknowledging before the write": {"durable", "node 2", func(c *cluster) {
 			c.propose()
 			send(c, 2, paxos.Message{Kind: paxos.Accepted, Ballot: firstBallot, Span: slotOne})
 		}},
-		"hiding a vote": {"report", func(c *cluster) {
+		"hiding a vote": {"report", "node 0", func(c *cluster) {
 			c.propose()
 			c.write(0, paxos.Record{Kind: paxos.Promised, Ballot: secondBallot})
 			send(c, 0, paxos.Message{Kind: paxos.Promise, Ballot: secondBallot, Span: everySlot})
 		}},
-		"confirming a deposed leader": {"read", func(c *cluster) {
+		"confirming a deposed leader": {"read", "node 2", func(c *cluster) {
 			c.prepare(secondBallot, everySlot)
 			send(c, 2,
 				paxos.Message{Kind: paxos.ReadOK, Ballot: firstBallot, VBallot: secondBallot})
 		}},
-		"supplying from below a snapshot": {"snapshot", func(c *cluster) {
+		"refusing a command with nothing in flight": {"full", "node 1", func(c *cluster) {
+			c.drain(2, paxos.Output{})
+			c.Proposed(c.replicas[1], paxos.Full)
+		}},
+		"a learner that sends an unchosen value": {"chosen", "node 7", func(c *cluster) {
+			send(c, 7, paxos.Message{Kind: paxos.Chosen, From: 7, Span: slotOne, Entries: red})
+		}},
+		"an unknown disk with a second value": {"proposal", "some node", func(c *cluster) {
+			c.propose()
+			c.Replayed(diskID(7), &paxos.Record{
+				Kind: paxos.Accepted, Ballot: firstBallot, Span: slotOne, Entries: blue})
+		}},
+		"supplying from below a snapshot": {"snapshot", "node 1", func(c *cluster) {
 			c.drain(1, paxos.Output{First: 2, Supply: []paxos.Supply{{Span: slotOne}}})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
 			test.steps(c)
-			require.Contains(t, c.Violation(), `(invariant "`+test.invariant+`")`)
+			require.Regexp(t, `^`+test.node+` .+ \(invariant "`+test.invariant+`"\)$`, c.Violation())
 			require.Empty(t, c.Violation(), "a violation is reported once")
 		})
 	}

@@ -5,7 +5,7 @@ import "github.com/synodlab/synod/core/paxos"
 // Sent checks an outgoing message, whether or not it will be delivered. Drained calls it for each
 // message in an output. You must call it yourself for the messages that Replica.Supplied builds.
 func (c *Checker) Sent(id paxos.DiskID, m *paxos.Message) {
-	d := c.replicaUnlessStopped(id)
+	d := c.replicaUnlessStopped(id, m.From)
 	if d == nil {
 		return
 	}
@@ -74,7 +74,7 @@ func (c *Checker) checkAccept(m *paxos.Message) {
 // SentByWitness checks a witness's reply against the promises and votes that the witness has sent
 // before.
 func (c *Checker) SentByWitness(id paxos.DiskID, m *paxos.Message) {
-	switch d := c.replicaUnlessStopped(id); {
+	switch d := c.replicaUnlessStopped(id, m.From); {
 	case d == nil || c.singleReplica:
 	case m.Kind != paxos.Nack && m.Ballot != 0 && m.Ballot < d.promised:
 		c.fail("durable", 0, "goes back on a promise")

@@ -24,7 +24,7 @@ func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 	if m.Kind != paxos.Promise && m.Kind != paxos.ReadOK {
 		return
 	}
-	switch d := c.replicaUnlessStopped(from); {
+	switch d := c.replicaUnlessStopped(from, m.From); {
 	case d == nil:
 	case m.Kind == paxos.Promise:
 		b := c.stateOfBallot(m.Ballot)

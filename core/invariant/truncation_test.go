@@ -30,3 +30,28 @@ func TestLogTruncatedAsInTheExampleKeepsUndecidedVotes(t *testing.T) {
 		require.Empty(t, c.checker.Violation())
 	}
 }
+
+func TestExampleInstallsOnlyASnapshotThatIsAhead(t *testing.T) {
+	c := newTestCluster()
+	c.run(300)
+	source := c.nodes[0]
+	source.truncate()
+	delayed := source.snapshot
+	c.run(100)
+	source.truncate()
+
+	n := &node{testCluster: c, config: source.config}
+	n.config.Node = 3
+	n.config.Disk = paxos.DiskID{3}
+	n.start()
+	n.drain()
+	for _, offered := range [][]byte{source.snapshot, source.snapshot, delayed} {
+		n.offered = offered
+		n.install()
+		require.Equal(t, source.snapshot, n.snapshot)
+		require.Equal(t, n.decode(source.snapshot).Chosen, n.replica.Prefix())
+		n.start()
+		require.Equal(t, n.decode(source.snapshot).Chosen, n.replica.Prefix())
+	}
+	require.Empty(t, c.checker.Violation())
+}

@@ -140,7 +140,7 @@ func (o *replicaObserver) Drained(out *paxos.Output) {
 		o.conformanceMonitor().Drained(o.diskID, 0, out)
 	}
 	if text := o.invariants.Violation(); text != "" {
-		w.Fail("invariant", "node %d: %s", o.process.ID(), text)
+		w.Fail("invariant", "%s", text)
 	}
 	if err := o.conformanceMonitor().Err(); err != nil {
 		w.Fail("model", "%v", err)
