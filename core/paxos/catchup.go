@@ -42,13 +42,21 @@ type fetchRequest struct {
 }
 
 // A Supply asks the driver (the program that does the replica's I/O) to send a peer the chosen
-// entries in Span, which are no longer in the replica's memory. The driver has three options. It
-// can read the entries from its log, using the last record that mentions each slot, and pass up to
-// one batch to [Replica.Supplied]. It can send a snapshot that covers Span.Lo, which the peer then
-// installs. Or it can ignore the request, and the peer will ask again, possibly elsewhere.
+// entries in Span, which are no longer in the replica's memory. The driver has these options:
 //
-// If Snapshot is set, the driver must not use its log. This node received the slots in a snapshot,
-// and its log may hold votes for them that were never chosen (B-34).
+//   - Pass [Replica.Supplied] up to one batch of the entries that it has copied from Output.Chosen.
+//   - Read that batch from its log, using the last Accepted or Chosen record that holds each slot.
+//   - Send a snapshot that covers Span.Lo, which the peer then installs ([Replica.Installed]).
+//   - Ignore the request for now. The peer will ask again, possibly elsewhere.
+//
+// Before the driver reads its log, it must have written every record that Drain has returned,
+// including those in the same Output as the Supply. The chosen entry may be in a record that is
+// still queued, while the log ends with an older vote that lost. The peer would execute that vote.
+// A driver that writes in the background can note [Replica.Written] when it gets the Supply, and
+// read the log once [Replica.Durable] has reached that LSN.
+//
+// If Snapshot is set, the driver must send a snapshot or nothing. This node received the slots in a
+// snapshot, or restarted from one, and its log may hold votes that were never chosen (B-34).
 type Supply struct {
 	To       NodeID
 	Life     Life // the peer's incarnation
@@ -298,10 +306,13 @@ func (r *Replica) cachedEntries(span Span) []Entry {
 }
 
 // Supplied builds a message for a peer that requested old entries, and stores it in out for the
-// caller to send. entries must be the chosen entries starting at slot s.Span.Lo, which the caller
-// has read from its log. Supplied returns false if s requires a snapshot, or if entries is empty,
-// longer than requested, or larger than a batch. out refers to entries without copying them, and
-// the replica retains nothing. Supplied may also be called before Start.
+// caller to send. entries must be the chosen entries of consecutive slots starting at s.Span.Lo,
+// including no-ops, configurations and repeated commands. Neither this replica nor the peer checks
+// that, so follow the rules at [Supply].
+//
+// Supplied returns false if s requires a snapshot, or if entries is empty, longer than requested,
+// or larger than a batch (Limits.BatchEntries and Limits.BatchBytes). out refers to entries without
+// copying them, and the replica retains nothing. Supplied may also be called before Start.
 func (r *Replica) Supplied(s *Supply, entries []Entry, out *Message) bool {
 	hi := s.Span.Lo + Slot(len(entries))
 	if len(entries) == 0 || s.Snapshot || hi > s.Span.Hi || !r.log.limits.validBatch(entries) {

@@ -8,13 +8,15 @@ type Config struct {
 	Genesis Genesis
 	// Node is the ID of this node.
 	Node NodeID
-	// Life is the incarnation number of this node, which grows whenever its disk is replaced. It is
-	// 1 for the original disk of an initial member, and 0 for a disk that has not been assigned an
-	// incarnation yet.
+	// Life may be left 0, because the replica derives its incarnation from Disk, the log and the
+	// configurations. A value of 1 asserts that Disk is the original disk of an initial member. A
+	// log that was begun with 1 can be opened with 0, but not the other way around.
 	Life Life
-	// Disk identifies this node's data directory.
+	// Disk identifies this node's log. Generate it randomly with the log, and store it there. A
+	// disk that is not in Genesis.Founders votes only after [Replica.Reconfigure] has added it.
 	Disk DiskID
-	// Seed randomizes the election timeout. The replica uses no other randomness.
+	// Seed randomizes the election timeout, and should differ between nodes. The replica uses no
+	// other randomness.
 	Seed uint64
 	// Election is the minimum time without a leader before this node starts an election. The actual
 	// timeout is random, and up to about twice as long. The default is one second.

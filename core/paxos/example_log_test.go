@@ -81,9 +81,6 @@ func openLog(dir string, node int) *loggedNode {
 func (n *loggedNode) start(genesis paxos.Genesis, node int) {
 	c := &paxos.Config{Genesis: genesis, Node: paxos.NodeID(node), Disk: n.disk,
 		Seed: uint64(node), Rules: 2}
-	if n.disk == genesis.Founders[node] { // any other disk votes only after Reconfigure
-		c.Life = 1
-	}
 	var err error
 	n.Replica, err = paxos.Open(c)
 	check(err)

@@ -25,9 +25,6 @@ func Example() {
 	for i := range nodes {
 		config := paxos.Config{Genesis: genesis, Node: paxos.NodeID(i), Disk: disks[i].id,
 			Seed: uint64(i), Rules: 2}
-		if config.Disk == genesis.Founders[i] { // any other disk votes only after Reconfigure
-			config.Life = 1
-		}
 		var err error
 		if nodes[i], err = paxos.Open(&config); err != nil {
 			panic(err)

@@ -183,7 +183,8 @@ func (w *walBuffer) addRecord(k Kind, lsn LSN) *Record {
 
 // Replay restores one record from this node's log. Call it before Start, for each record in the
 // order in which they were written. After each call, you must call Drain, execute Output.Chosen and
-// call Applied.
+// call Applied. The replica treats every replayed record as durable, so sync the log first: a
+// process that was killed may have left records that a power failure could still erase.
 //
 // A driver that can tell which records a damaged disk has lost may instead rebuild the log slot by
 // slot, from records with LSN 0. It passes a Format record with the log's last LSN and the promise,

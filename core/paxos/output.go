@@ -11,7 +11,7 @@ type Output struct {
 	Chosen []Entry     // chosen entries to execute, in slot order; each slot appears once
 	Fates  []Fate      // outcomes of commands that were proposed on this node
 	Reads  []Confirmed // reads that may be answered or must be retried, in order
-	Supply []Supply    // peers' requests for old entries, which must be read from disk
+	Supply []Supply    // peers' requests for old entries, which are no longer in memory
 	WakeAt Time        // when to call Tick next, or Never
 	More   bool        // some output did not fit, so call Drain again
 

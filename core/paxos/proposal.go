@@ -5,8 +5,9 @@ package paxos
 // Propose does nothing and returns the reason. After NotLeader, [Replica.Leader] suggests which
 // node to try.
 //
-// Client and Seq identify the command, and Client must not be 0. A command that is proposed twice
-// may be chosen in two slots, so the state machine must detect duplicates by their identity (B-31).
+// Client and Seq identify the command, and Client must not be 0. Never give two different commands
+// the same identity, even after a restart. A command that is proposed twice may be chosen in two
+// slots, so the state machine must detect duplicates by their identity (B-31).
 // If a client has several commands in flight, they may be chosen in a different order, or only a
 // later one may be chosen (B-27). Propose does not retain e or its data.
 func (r *Replica) Propose(e *Entry) (Slot, Refusal) {

@@ -34,11 +34,11 @@ var (
 // (its commit index) at the time of writing. Every slot up to that prefix is in this record or an
 // earlier one.
 //
-// If a slot is chosen, the last record that mentions the slot holds the chosen entry. This is
-// because ballots never decrease in the log, and every ballot after the one that chose a value
-// proposes the same value. The exception is a slot that the node learned from a snapshot, for which
-// the log may hold a vote for a value that was not chosen. The log records where such a snapshot
-// was installed; see [Record.Mark].
+// Once Drain has returned a slot as chosen, the last Accepted or Chosen record that it has returned
+// for the slot holds the chosen entry. This is because ballots never decrease in the log, and every
+// ballot after the one that chose a value proposes the same value. The exception is a slot that the
+// node learned from a snapshot, for which the log may hold a vote for a value that was not chosen.
+// The log records where such a snapshot was installed; see [Record.Mark].
 type Record struct {
 	Kind    Kind
 	LSN     LSN

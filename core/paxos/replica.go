@@ -41,7 +41,7 @@ func (r Role) String() string {
 //   - Append Output.Write to the log. If Output.Sync is set, sync the log and call Persisted.
 //   - Execute Output.Chosen and call Applied.
 //   - Report the outcomes in Output.Fates, and answer the reads in Output.Reads.
-//   - Serve Output.Supply from the log or with a snapshot.
+//   - Serve Output.Supply with chosen entries or a snapshot, as [Supply] describes.
 //   - Call Tick at Output.WakeAt.
 //
 // The file core/docs/embedding.md lists all obligations of a driver.
@@ -197,8 +197,9 @@ func (r *Replica) Tick(now Time) {
 	}
 }
 
-// Step processes one received message. Any message is safe to pass: the replica drops and counts
-// messages that are misaddressed, stale or malformed. Step does not retain m or its entries.
+// Step processes one received message, which must come from a node of the same cluster (see
+// [Replica.Cluster]). The replica drops and counts messages that are misaddressed, stale or
+// malformed. Step does not retain m or its entries.
 func (r *Replica) Step(now Time, m *Message) {
 	if now > r.now {
 		r.now = now
@@ -381,7 +382,9 @@ func (r *Replica) Node() NodeID { return r.config.Node }
 // Life returns the incarnation of this node's disk, or 0 if none has been assigned yet.
 func (r *Replica) Life() Life { return r.incarnation }
 
-// Cluster returns the ID of the cluster. Nodes should compare it in every connection handshake.
+// Cluster returns the ID of the cluster. Messages and snapshots do not contain it, and the replica
+// would execute the entries of any cluster. Peers must therefore compare it, either in the
+// handshake of every connection, or with every message and snapshot.
 func (r *Replica) Cluster() ClusterID { return r.clusterID }
 
 // Members returns the configuration that governs the first undecided slot.

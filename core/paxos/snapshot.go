@@ -51,16 +51,26 @@ func (r *Replica) Snapshotted(to Slot) {
 var errBadSnapshotRecord = errors.New(
 	"paxos: snapshot: not a Snapshot record, or an inconsistent one")
 
-// Installed tells the replica that the state machine has durably loaded the snapshot described by
-// rec, which comes from Checkpoint on this or another node. The replica drops all entries up to the
-// snapshot's slot, and keeps the later ones (B-34). This node's commands in the dropped slots get
-// the outcome Unknown. The replica records the installation in the log, and from then on Replay
-// needs this snapshot or a newer one. If the replica has already reached the snapshot's slot,
-// Installed does nothing.
+// Installed tells the replica that a durable snapshot replaces the state machine's state. rec
+// describes the snapshot, and comes from Checkpoint on a node of the same cluster. The replica
+// drops all entries up to the snapshot's slot, and keeps the later ones (B-34). This node's
+// commands in the dropped slots get the outcome Unknown. The replica records the installation in
+// the log, and from then on Replay needs this snapshot or a newer one.
 //
-// Before Start, call Installed after the log's first record or header and before the other records.
-// After Start, call it directly after a Drain. Installed does not retain rec, and changes nothing
-// if it returns an error.
+// A snapshot from a peer may be delayed or repeated. If rec.Chosen does not exceed
+// [Replica.Prefix], Installed does nothing and returns nil. The state machine must not load such a
+// snapshot, because the replica will not return the later entries again (B-37). So take these
+// steps:
+//
+//  1. Ignore the snapshot unless it comes from this cluster, rec.Chosen exceeds Prefix, and
+//     [Replica.Durable] is not 0.
+//  2. Store it durably, unless a newer snapshot is stored by then. Keep the log.
+//  3. Call Drain, and carry out the output. Stop if rec.Chosen no longer exceeds Prefix.
+//  4. With no input since that Drain, call Installed. Load the snapshot into the state machine.
+//
+// Before Start, call Installed after the log's first record or header and before the other records,
+// or pass rec to Replay at that point. Installed does not retain rec, and changes nothing if it
+// returns an error.
 func (r *Replica) Installed(rec *Record) error {
 	at := rec.Chosen
 	if rec.Kind != Snapshot || at == 0 || rec.Span != (Span{1, at + 1}) || len(rec.Entries) != 1 {
