@@ -20,8 +20,8 @@
 //     (storage/snapshots.go and storage/replay.go).
 //   - The example answers every Supply request from a lagging peer with a snapshot. The engine
 //     reads the missing entries from the log, and sends them with Supplied (storage/supply.go).
-//   - The example trusts every message. The engine checks that the From and Life fields of a
-//     message match the connected peer (engine/receive.go).
+//   - The example trusts every message with its cluster's ID. The engine checks that the From and
+//     Life fields of a message match the connected peer (engine/receive.go).
 //   - The example's state is a list. The engine's is your state machine, or a kv.Store that is
 //     driven with ApplyOnce, Snapshot and a Loader, as in the examples of package kv.
 package main

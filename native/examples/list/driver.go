@@ -33,6 +33,7 @@ var (
 	// mu guards the replica and the state below. A Replica is not safe for concurrent use.
 	mu             sync.Mutex
 	replica        *paxos.Replica
+	replicaConfig  *paxos.Config
 	settledConfig  paxos.Era // the newest configuration that no longer needs the earlier voters
 	logFileName    string
 	replicatedList = listStateMachine{Last: map[uint64]uint64{}}
@@ -55,6 +56,7 @@ func decodeRecord(b []byte) (rec paxos.Record, m listStateMachine, err error) {
 // startReplica opens the replica, replays the log to restore its state, and starts it.
 func startReplica(c *paxos.Config, records [][]byte) {
 	var err error
+	replicaConfig = c
 	replica, err = paxos.Open(c)
 	exitOnError(err)
 	for _, b := range records {

@@ -53,12 +53,9 @@ func main() {
 	// Rewrite the log to drop a torn last line, and to sync any records that a killed process left
 	// unsynced.
 	replaceLogFile(logFileName, records)
-	copy(c.Disk[:], records[0])
 	// Only a disk listed in the founders file votes from the start. Any other disk is a learner
 	// until a membership change makes it a voter.
-	if c.Disk == founders[c.Node] {
-		c.Life = 1
-	}
+	copy(c.Disk[:], records[0])
 	startReplica(&c, records[1:])
 	go func() { exitOnError(http.Serve(listener, nil)) }()
 	for range time.Tick(10 * time.Millisecond) { // a driver could also sleep until Output.WakeAt

@@ -21,8 +21,11 @@ var (
 )
 
 // sendToPeer queues a message or snapshot for a peer. It never blocks, and drops the data if the
-// peer's queue is full.
+// peer's queue is full or its address is unknown.
 func sendToPeer(to paxos.NodeID, what string, body []byte) {
+	if int(to) >= len(peerAddresses) { // the replica answers any node that contacts it
+		return
+	}
 	cluster := replica.Cluster()
 	post := func() {
 		url := fmt.Sprintf("http://%s/%s?%x", peerAddresses[to], what, cluster)
@@ -43,7 +46,7 @@ func registerPeerHandler(what string, take func([]byte) error) {
 		body, err := io.ReadAll(r.Body)
 		mu.Lock()
 		defer mu.Unlock()
-		// Paxos messages do not include the cluster ID, so the transport must check it.
+		// Messages and snapshots do not include the cluster ID, so the transport must check it.
 		ours := r.URL.RawQuery == fmt.Sprintf("%x", replica.Cluster())
 		if err != nil || !ours || take(body) != nil {
 			http.Error(w, "not a valid "+what+" for this cluster", http.StatusBadRequest)

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
 )
@@ -63,17 +64,48 @@ func compactLog() {
 	replica.Snapshotted(at)
 }
 
-// installSnapshot replaces the state machine with a snapshot from a peer.
+// installSnapshot replaces the state machine with a snapshot from a peer. registerPeerHandler has
+// checked that the peer belongs to this cluster.
 func installSnapshot(b []byte) error {
 	rec, m, err := decodeRecord(b)
-	if err != nil || rec.Chosen <= replica.Prefix() { // ignore an outdated snapshot
+	if err != nil {
 		return err
 	}
-	if err := replica.Installed(&rec); err != nil {
+	// A delayed or repeated snapshot would take the list back to an older state, and the replica
+	// would not return the later commands again (scenario B-37).
+	if rec.Chosen <= replica.Prefix() {
+		return nil
+	}
+	if err := checkSnapshot(&rec); err != nil {
 		return err
 	}
+
+	// This driver drains the replica after every input, and takes no input while it writes. A
+	// driver that writes in the background must drain it after the write, and compare again.
+	storeSnapshot(b)
+	exitOnError(replica.Installed(&rec))
 	replicatedList = m
-	compactLog() // make the snapshot durable before sending any message that depends on it
 	processReplicaOutput()
+	compactLog()
 	return nil
+}
+
+// checkSnapshot tries a snapshot's record on a spare replica. If the node stored an invalid one, it
+// could not start again.
+func checkSnapshot(rec *paxos.Record) error {
+	spare, err := paxos.Open(replicaConfig)
+	exitOnError(err)
+	return spare.Installed(rec)
+}
+
+// storeSnapshot durably replaces the snapshot in the log file, and keeps all other records. The
+// snapshot follows the disk ID and the first record, because Replay needs it there.
+func storeSnapshot(snap []byte) {
+	old := readRecords(logFileName)
+	rest := slices.DeleteFunc(old[2:], func(b []byte) bool {
+		rec, _, err := decodeRecord(b)
+		exitOnError(err)
+		return rec.Kind == paxos.Snapshot
+	})
+	replaceLogFile(logFileName, slices.Concat(old[:2], [][]byte{snap}, rest))
 }
