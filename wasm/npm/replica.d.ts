@@ -11,7 +11,8 @@ export interface Replica {
   readonly status: Status;
   /**
    * Processes a message from a peer. Messages may be lost, delayed, duplicated or reordered, but
-   * must not be altered. Each consists of the 16-byte cluster ID and the core's encoding.
+   * must not be altered. Each consists of the 16-byte cluster ID and the core's encoding. Throws
+   * if the message is malformed, or is for another node or cluster. The replica stays usable.
    */
   step(message: Uint8Array, now: number): void;
   /** Handles expired timers. You must call it at `wakeAt`, and may call it at any other time. */
@@ -32,8 +33,8 @@ export interface Replica {
   persisted(index: number): void;
   /**
    * Sends missing entries to a peer listed in `Output.behind`. The message appears in the next
-   * drain. `entry` must return the `bytes` of the entry chosen in a slot, or undefined if you no
-   * longer have them. Returns false if the peer needs a snapshot instead.
+   * drain. `entry` must return the `bytes` of the slot's entry in `Output.chosen`, or undefined if
+   * you no longer have them. Returns false if the peer needs a snapshot instead.
    */
   supply(peer: Behind, entry: (slot: number) => Uint8Array | undefined): boolean;
   /**
@@ -53,7 +54,9 @@ export interface Replica {
   snapshotted(checkpoint: Checkpoint): number;
   /**
    * Reports that you have durably stored a newer snapshot from a peer, and restored your state from
-   * it.
+   * it. A snapshot may be delayed or repeated, so restore it only if `checkpoint.slot` is greater
+   * than `status.chosen` at that moment. A checkpoint does not identify its cluster, so first check
+   * that the sender has the same `founders`.
    */
   installed(checkpoint: Checkpoint): void;
 }

@@ -9,6 +9,7 @@ export const diskId = (n: number) => `00000000-0000-4000-8000-${String(n).padSta
 export const FOUNDERS = [0, 1, 2].map(diskId);
 
 interface Snapshot {
+  founders: string[];
   checkpoint: Checkpoint;
   state: number[];
 }
@@ -25,6 +26,8 @@ export interface Member {
   disk: Disk;
   /** Records that are written but not yet durable, and that a crash would lose. */
   unsynced: LogRecord[];
+  /** A peer's snapshot that is stored, but not installed yet. */
+  received?: Snapshot | undefined;
   state: number[];
   entries: Map<number, Uint8Array>;
   reads: Output["reads"];
@@ -38,6 +41,8 @@ export class Cluster {
   fates: Fate[] = [];
   supplied = 0;
   installed = 0;
+  /** The snapshots that are in flight. */
+  offers: { to: number; snapshot: Snapshot }[] = [];
   private flying: Output["send"] = [];
   private chosen = new Map<number, string>();
   private seq = 0;
@@ -108,7 +113,7 @@ export class Cluster {
   snapshot(m: Member): void {
     this.drain(m);
     const checkpoint = m.replica.checkpoint();
-    m.disk.snapshot = { checkpoint, state: [...m.state] };
+    m.disk.snapshot = { founders: FOUNDERS, checkpoint, state: [...m.state] };
     m.entries.clear();
     this.drain(m);
     this.sync(m);
@@ -118,7 +123,7 @@ export class Cluster {
 
   /**
    * Advances time by 10 ms. On average, one message in twenty is lost, one is delayed, and one is
-   * duplicated.
+   * duplicated. Snapshots are delayed and duplicated much more often.
    */
   turn(): void {
     this.now += 10;
@@ -127,7 +132,12 @@ export class Cluster {
       if (luck === 1 || luck === 2) this.flying.push(message);
       if (luck >= 2) this.up.get(message.to)?.replica.step(message.bytes, this.now);
     }
+    for (const offer of this.offers.splice(0)) {
+      if (this.random(4)) this.offers.push(offer);
+      if (this.random(2)) this.receive(this.up.get(offer.to), offer.snapshot);
+    }
     for (const m of this.up.values()) {
+      if (this.random(2)) this.install(m);
       if (this.random(2)) this.sync(m);
       if (this.now >= m.wakeAt) m.replica.tick(this.now);
       this.drain(m);
@@ -155,15 +165,29 @@ export class Cluster {
       m.state.push(command.seq);
     }
     for (const peer of out.behind) {
-      if (m.replica.supply(peer, (slot) => m.entries.get(slot))) this.supplied++;
-      else this.install(this.up.get(peer.node), m.disk.snapshot);
+      if (m.replica.supply(peer, (slot) => m.entries.get(slot))) {
+        this.supplied++;
+        continue;
+      }
+      holds(m.disk.snapshot, "a node that lacks entries has a snapshot");
+      this.offers.push({ to: peer.node, snapshot: m.disk.snapshot });
     }
   }
 
-  private install(m: Member | undefined, snapshot: Snapshot | undefined): void {
-    holds(snapshot, "a node that lacks entries has a snapshot");
-    if (!m || snapshot.checkpoint.slot <= m.replica.status.chosen) return;
+  /** Stores a peer's snapshot, unless it must be ignored. */
+  private receive(m: Member | undefined, snapshot: Snapshot): void {
+    if (!m?.disk.records.length || String(snapshot.founders) !== String(FOUNDERS)) return;
+    const stored = m.disk.snapshot?.checkpoint.slot ?? 0;
+    if (snapshot.checkpoint.slot <= Math.max(m.replica.status.chosen, stored)) return;
     m.disk.snapshot = snapshot;
+    m.received = snapshot;
+  }
+
+  /** Installs the received snapshot, unless the replica has caught up while it was being stored. */
+  private install(m: Member): void {
+    const snapshot = m.received;
+    m.received = undefined;
+    if (!snapshot || snapshot.checkpoint.slot <= m.replica.status.chosen) return;
     m.state = [...snapshot.state];
     m.replica.installed(snapshot.checkpoint);
     this.installed++;

@@ -52,6 +52,34 @@ export async function logSurvivesCrashesSnapshotsAndDiskLoss(seed: number): Prom
   }
 }
 
+export async function outdatedAndForeignSnapshotsLoseNoCommand(): Promise<void> {
+  const c = new Cluster(1);
+  for (const node of [0, 1, 2]) await c.start(node);
+  c.propose(20);
+  c.settle();
+  const m = c.up.get(0)!;
+  c.snapshot(m);
+  const delayed = m.disk.snapshot!;
+  const foreign = {
+    founders: [7, 8, 9].map(diskId),
+    checkpoint: { ...delayed.checkpoint, slot: 1000 },
+    state: [],
+  };
+
+  c.propose(20);
+  c.settle();
+  const executed = [...m.state];
+  for (const to of [0, 1, 2])
+    for (const snapshot of [delayed, delayed, foreign]) c.offers.push({ to, snapshot });
+  c.until("all snapshots have arrived", () => !c.offers.length);
+  for (const node of [0, 1, 2]) await c.start(node);
+  c.settle();
+  equal(c.up.get(0)!.state.slice(0, executed.length), executed, "the earlier commands");
+
+  // A program that skips the comparison is told that its state is wrong.
+  await fails(() => c.up.get(1)!.replica.installed(delayed.checkpoint), /was drained/);
+}
+
 export async function replicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
   const config = { node: 0, disk: diskId(0), founders: [diskId(0)], records: [], now: 5 };
   const open = (other: Partial<Config>) => Replica.open({ ...config, ...other });
@@ -94,6 +122,10 @@ export async function replicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
   equal(fates, [{ slot: 1, client: 1, seq: 1, outcome: "decided" }], "fates");
   const peer = { node: 1, life: 1, first: 2, last: 2 };
   await fails(() => r.supply(peer, () => chosen[0]?.bytes), /entry of the requested slot/);
+  for (const record of records) {
+    const supplyFromLog = () => r.supply({ ...peer, first: 1 }, () => record.bytes);
+    await fails(supplyFromLog, /not the chosen entry/);
+  }
   const checkpoint = r.checkpoint();
   equal(r.snapshotted(checkpoint), 1, "first record while the header is not durable");
   persist();
