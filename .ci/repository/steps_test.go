@@ -54,6 +54,40 @@ func TestProtocolExampleWorksInAModuleOfItsOwn(t *testing.T) {
 	runGuide(t, pageSection(t, examplesPage, "Searching a protocol of your own"))
 }
 
+// rsmProgram is a file that imports every public package that the README of rsm offers.
+const rsmProgram = "```go\n" + `// main.go
+package main
+
+import (
+	"fmt"
+
+	_ "github.com/synodlab/synod/native/rsm"
+	_ "github.com/synodlab/synod/native/rsm/rsmprom"
+	_ "github.com/synodlab/synod/native/rsm/rsmtest"
+)
+
+func main() { fmt.Println("built") }
+` + "```\n"
+
+func TestRSMCommandsLeaveAModuleThatBuilds(t *testing.T) {
+	t.Parallel()
+	first := codeBlockPattern.FindStringSubmatch(markdownFiles(t)["native/rsm/README.md"])
+	require.Equal(t, "sh", first[1])
+	recipe := "```console\n$ go mod init myservice\n"
+	for command := range strings.Lines(first[2]) {
+		recipe += "$ " + command
+	}
+	recipe += "```\n"
+
+	const build = "```console\n$ go build -mod=readonly\n$ ./myservice\nbuilt\n```\n"
+	for name, guide := range map[string]string{
+		"the program exists already":   rsmProgram + recipe + build,
+		"the program is written later": recipe + rsmProgram + build,
+	} {
+		t.Run(name, func(t *testing.T) { runGuide(t, guide) })
+	}
+}
+
 const etcdClientModule = "go.etcd.io/etcd/client/v3"
 
 func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
