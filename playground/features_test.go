@@ -32,6 +32,7 @@ var quickTests = map[string]string{
 	"presenting":      "TestPresentationRemoteStepsForwardAndBackThroughALesson",
 	"saved pages":     "TestSavedPageOpensOfflineAndSavesItselfAgain",
 	"trace's account": "TestTraceOpensWithItsAccountAtTheLastIncident",
+	"timeline":        "TestTraceOpensOnItsTimelineAndABandShowsItsMessages",
 	"embedding":       "TestIframeOpensInPresentationMode",
 	"game":            "TestGameLevelCanBePlayedByTappingTheClusterView",
 	"library search":  "TestEnterKeyOpensTheBestMatchOfALibrarySearch",

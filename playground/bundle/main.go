@@ -176,6 +176,7 @@ var pageStyleSheets = []string{
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
 	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
 	"src/learn/lesson-figure.css", "src/shell/reading.css",
+	"src/timeline/timeline.css", "src/shell/trace-timeline.css",
 }
 
 // joinStyleSheets writes the result of minifyStyleSheets to a file.

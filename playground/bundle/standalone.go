@@ -6,7 +6,7 @@ package main
 //
 //	{{fragment}}        the fragment of the link that the page opens
 //	{{public-url}}      the base of the links that it copies
-//	{{title}}, {{explanation}}, {{picture}}, {{steps}}
+//	{{title}}, {{timeline}}, {{explanation}}, {{picture}}, {{steps}}
 //	                    the preview for readers without scripts
 //	{{text NAME SUM}}   one of the site's files, whose CRC-32 is SUM
 //	{{gzip NAME SUM}}   the same, as gzip in base64

@@ -43,6 +43,7 @@ import { fading } from "./shell/reading";
 import { isLecture, listenStage, sentence, stageButtons } from "./shell/stage";
 import { story } from "./shell/summary";
 import { showAccount } from "./shell/trace-page";
+import { eventsOfMoment, timelinePart } from "./shell/trace-timeline";
 import { entryOf, loadLibrary, loadTexts, textOf } from "./state/catalog";
 import { loadLessons } from "./state/course";
 import { Experiment } from "./state/experiment";
@@ -163,6 +164,7 @@ const second = new Diagram(
 diagram.drawsPartition = () => store.state.drawsPartition;
 diagram.shownChecks = () => lessons.shownChecks;
 diagram.fading = () => fading(app);
+diagram.highlighted = () => eventsOfMoment(app);
 diagram.compact = () => app.calm && !store.state.reading;
 diagram.reading = () => store.state.reading;
 diagram.onPaint = (scene) => render(legend(app, scene), element("legend"));
@@ -383,6 +385,7 @@ function panels(): void {
   beneath(store.state.drawer && overlaid());
   render(library(app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
+  render(timelinePart(app), element("timeline"));
   const pictures = describe && !isSearchAlone(app) ? pictureChoice(app) : undefined;
   const menus = narrow.matches ? pickers(app) : nothing;
   render(html`${menus}${detailChoice(app)}${pictures}`, element("detail"));

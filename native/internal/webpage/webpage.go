@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 const (
@@ -24,9 +26,10 @@ type Page struct {
 	Fragment    string // the link that the file opens; if it is empty, the file opens Play
 	PublicURL   string // the base of the links that the file copies; may be empty
 	Title       string
-	Explanation []string // the paragraphs above the diagram; empty ones are left out
-	Diagram     []byte   // an SVG image; may be empty
-	Steps       []string // a numbered list below the diagram
+	Timeline    *timeline.Timeline // drawn right below the title; may be nil
+	Explanation []string           // the paragraphs above the diagram; empty ones are left out
+	Diagram     []byte             // an SVG image; may be empty
+	Steps       []string           // a numbered list below the diagram
 }
 
 // HTML returns the file. It takes the template and the code from a handler of the playground.
@@ -60,6 +63,7 @@ func (p *Page) fields() map[string]string {
 		"fragment":    html.EscapeString(p.Fragment),
 		"public-url":  html.EscapeString(p.PublicURL),
 		"title":       html.EscapeString(p.Title),
+		"timeline":    timelineHTML(p.Timeline),
 		"explanation": elements("p", p.Explanation),
 		"picture":     figure(p.Diagram),
 		"steps":       steps,

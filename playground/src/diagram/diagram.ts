@@ -77,6 +77,8 @@ export class Diagram {
   /** The properties whose violations are drawn; undefined means all. */
   shownChecks: () => string[] | undefined = () => undefined;
   fading: () => Scene["fading"] = () => undefined;
+  /** The events that stand out from all others, unless the run has a focus of its own. */
+  highlighted: () => Scene["focus"] = () => undefined;
   /** Called with each scene that has been painted. */
   onPaint: (scene: Scene) => void = () => undefined;
   /** Counts repaints, so that tests can wait for one. */
@@ -219,7 +221,7 @@ export class Diagram {
       selectedSend: sent,
       selectedNode: selection?.is === "node" ? selection.node : -1,
       divergesAt,
-      focus: this.run().state.focus?.events,
+      focus: this.run().state.focus?.events ?? this.highlighted(),
       draft: this.draft,
       view,
       inks: inks(),

@@ -27,7 +27,8 @@ interface Shown {
   sentence(): string;
   /** Says in plain text how the run differs from its original and from Paxos. */
   account(): string;
-  diagrams(): Painting[];
+  /** It is undefined while a timeline has taken the place of the diagram. */
+  diagrams: (() => Painting[]) | undefined;
   footage: (() => Footage) | undefined;
 }
 
@@ -53,8 +54,9 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
       ["Copy link with a preview", () => attempt(app, copyPreview)],
       ["Copy picture for a README", () => attempt(app, copyMarkdown)],
     );
+  if (shown.diagrams)
+    items.push(["Save as PNG", () => attempt(app, () => saveScreen(app, shown))]);
   items.push(
-    ["Save as PNG", () => attempt(app, () => saveScreen(app, shown))],
     ["Save as SVG", () => saveSVG(app, shown)],
     ["Copy as Mermaid", () => attempt(app, copyMermaid)],
   );
@@ -168,7 +170,8 @@ function saveSVG(app: App, shown: Shown): void {
 
 async function saveScreen(app: App, shown: Shown): Promise<void> {
   const sentence = shown.sentence();
-  const picture = app.picture === "cluster" ? await clusterOnScreen() : stacked(shown.diagrams());
+  const picture =
+    app.picture === "cluster" ? await clusterOnScreen() : stacked(shown.diagrams!());
   await savePNG(
     picture,
     { sentence, detail: shown.account() },

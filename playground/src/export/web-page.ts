@@ -5,6 +5,8 @@ import { crc32 } from "../engine/link";
 import { base64, packFile } from "../engine/packed-file";
 import { fetchFile, standalone } from "../engine/site";
 import { isLocal, siteSetting } from "../state/screens";
+import type { Timeline } from "../timeline/format";
+import { timelineHTML } from "../timeline/view";
 import { nameOf, save } from "../ui/download";
 import { escapeHTML } from "./formats";
 
@@ -13,6 +15,8 @@ export interface WebPage {
   /** The fragment of the link that the page opens. */
   fragment: string;
   title: string;
+  /** It is drawn right below the title. */
+  timeline?: Timeline | undefined;
   /** The paragraphs above the picture. Empty ones are left out. */
   explanation: string[];
   picture?: Blob | undefined;
@@ -51,6 +55,7 @@ async function fieldsOf(page: WebPage): Promise<Record<string, string>> {
     "public-url": isLocal(publicURL) ? "" : escapeHTML(publicURL),
     fragment: escapeHTML(page.fragment),
     title: escapeHTML(page.title),
+    timeline: page.timeline ? timelineHTML(page.timeline) : "",
     explanation: elements("p", page.explanation),
     picture: await figure(page.picture),
     steps: steps && `<h2>What happens</h2>\n<ol>\n${steps}</ol>`,

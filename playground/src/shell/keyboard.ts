@@ -10,6 +10,7 @@ import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
 import { closeMenu } from "./menu";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
+import { backToTimeline, showsTimeline } from "./trace-timeline";
 
 const list: [string[], string][] = [
   [["Space"], "Play or pause"],
@@ -43,6 +44,8 @@ export function listenKeys(app: App & Partial<ClusterApp>): void {
     if (pressOnStage(app, e)) return e.preventDefault();
     if (e.key === "Escape" && handleEscape(app)) return e.preventDefault();
     if (isTyping(e)) return;
+    // A timeline has no playhead either.
+    if (showsTimeline(app) && e.key !== "?") return;
     if (handleKey(app, e)) e.preventDefault();
   });
 }
@@ -128,6 +131,7 @@ function handleEscape(app: App): boolean {
   }
   if (help) closeHelp(app);
   else if (leaveStage(app)) return true;
+  else if (!drawer && backToTimeline(app)) return true;
   else if (!drawer && !selection) return false;
   else if (drawer) app.openDrawer(false);
   else app.run.set({ selection: undefined });

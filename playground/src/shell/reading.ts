@@ -221,7 +221,9 @@ export function openWorkbench(app: App): void {
 
 /** The button that was pressed disappears, so the keyboard continues from the player. */
 function focusPlayer(): void {
-  requestAnimationFrame(() => document.querySelector<HTMLElement>(".keys .primary")?.focus());
+  // A timeline has no player. It comes first in the document.
+  const first = '.whole-period:not([hidden]) [tabindex="0"], .keys .primary';
+  requestAnimationFrame(() => document.querySelector<HTMLElement>(first)?.focus());
 }
 
 export function leaveButton(app: CompareApp): TemplateResult | typeof nothing {

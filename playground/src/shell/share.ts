@@ -11,6 +11,7 @@ import { missingFrom } from "../play/safeguards";
 import { briefAccount } from "./account";
 import { captionAt } from "./caption";
 import { clusterAtMoment } from "./cluster-picture";
+import { showsTimeline } from "./trace-timeline";
 
 /** A clip moves along the diagram's time axis more slowly than playback, so that it can be read. */
 const PIXELS_PER_MS = 0.07;
@@ -24,7 +25,7 @@ export function share(app: SettingsApp, button: HTMLElement): void {
   const shown = {
     sentence: () => sentenceOnScreen(app),
     account: () => briefAccount(app),
-    diagrams: () => diagrams(app),
+    diagrams: showsTimeline(app) ? undefined : () => diagrams(app),
     // A clip shows the cluster view, which a trace with an account does not have.
     footage: hasAccount(app.run.state.trace) ? undefined : () => footage(app),
   };

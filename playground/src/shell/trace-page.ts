@@ -19,14 +19,16 @@ import {
 import type { CompareApp } from "../panels/compare";
 import { withCodeSpans } from "../panels/placeholder";
 import type { Heading } from "../state/origin";
+import { timelineOf } from "../timeline/format";
 import { oncePerRun, revealPicture } from "./account";
 import { leaveButton, openWorkbench, scrollToTop } from "./reading";
+import { chooseLine, showsTimeline } from "./trace-timeline";
 
 /** Shows the account of a trace that has just been opened, if it has one. */
 export function showAccount(app: App): void {
   const { trace } = app.run.state;
   if (!hasAccount(trace)) return;
-  app.store.set({ reading: true, picture: undefined });
+  app.store.set({ reading: true, picture: undefined, moment: undefined });
   app.go(openingOf(trace));
 }
 
@@ -48,12 +50,17 @@ export function tracePage(app: CompareApp, header: () => unknown): TemplateResul
   if (!account.length) return html`${header()}`;
   if (!app.store.state.reading) return html`${leaveButton(app)}${header()}`;
 
+  const { timeline, problem } = timelineOf(trace);
+  const list = accountList(app, account);
+  // On a phone, the picture comes between these two parts.
   return html`<div class="introduction">
       <p class="trail">A trace of a cluster</p>
       ${keyed(trace, html`<h1 ${ref(scrollToTop)}>${app.heading.title}</h1>`)}
-      ${accountList(app, account)}
+      ${problem ? html`<p class="quiet">${problem}</p>` : nothing}
+      ${timeline ? nothing : list}
     </div>
     <div class="afterword">
+      ${timeline ? list : nothing}
       <p class="quiet">${oncePerRun(app, () => `${extentOf(app)} ${sensitiveNotice(trace)}`)}</p>
       <button class="act" @click=${() => openWorkbench(app)}>Open in the workbench</button>
     </div>`;
@@ -74,8 +81,11 @@ export function traceCaption(app: App, sentence: string, i: number): string | un
 
 function accountList(app: App, account: AccountLine[]): TemplateResult {
   const { trace, position } = app.run.state;
-  const current = account.filter(({ event, clock }) => clock && event < position).at(-1);
+  const current = showsTimeline(app)
+    ? app.store.state.moment?.line
+    : account.filter(({ event, clock }) => clock && event < position).at(-1);
   const show = (line: AccountLine): void => {
+    if (timelineOf(trace).timeline) return chooseLine(app, line);
     app.go(positionOf(trace, line));
     // The caption is below the picture, and has its new height only after the next frame.
     requestAnimationFrame(() => {
@@ -88,11 +98,11 @@ function accountList(app: App, account: AccountLine[]): TemplateResult {
     if (!line.clock) return html`<li class="remark">${text}</li>`;
     return html`<li class=${line.beginsIncident ? "incident" : nothing}>
       <button title="Go to this moment" aria-current=${line === current ? "step" : nothing}
+        data-line=${line.event}
         @click=${() => show(line)}><time>${line.clock}</time> <span>${text}</span></button>
     </li>`;
   };
-  return html`<section class="key-moments timed">
-    <h2>What happened</h2>
+  return html`<section class="key-moments timed" aria-label="Account">
     <ol>${account.map(item)}</ol>
   </section>`;
 }

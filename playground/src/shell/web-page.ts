@@ -14,6 +14,7 @@ import { describeSettings } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
 import { inCourse, type Place, place } from "../state/course";
 import { ANY_LAYOUT } from "../state/question";
+import { timelineOf } from "../timeline/format";
 import { plainAccount } from "./account";
 import { defaultHeading } from "./reading";
 import { ACCOUNT_TITLE } from "./trace-page";
@@ -86,12 +87,15 @@ async function traceWebPage(app: SettingsApp): Promise<WebPage> {
     throw new Error("the trace is too large. To abridge it, run synod link --html on its file");
 
   const account = accountOf(trace).map(({ event }) => withQuotes(trace.note(event)));
+  const { timeline, problem = "" } = timelineOf(trace);
   const drawn = account.length ? INCIDENT_EVENTS : 0;
   return {
     fragment,
     title: account.length ? ACCOUNT_TITLE : app.heading.title,
-    explanation: [...account, extentOf(app)],
-    picture: svgFile(await app.core.svg("", "", "", drawn)),
+    timeline,
+    explanation: [problem, ...account, extentOf(app)],
+    // The diagram has space for only a moment of the period, which may well look healthy.
+    picture: timeline ? undefined : svgFile(await app.core.svg("", "", "", drawn)),
     remark: sensitiveNotice(trace),
   };
 }

@@ -1,6 +1,7 @@
 // The store holds the page's state and its displayed run, and all changes go through `set`. Views
 // are rendered from that state alone, at most once per animation frame.
 
+import type { ChosenMoment } from "../model/trace-moment";
 import type { Path } from "./course";
 import type { Detail } from "./detail";
 import { Run } from "./run";
@@ -67,6 +68,8 @@ export interface State {
   showsPanels: boolean;
   /** Whether a shared scenario is shown as a page to read. See shell/reading.ts. */
   reading: boolean;
+  /** The moment that was chosen on that page of a trace with a timeline. */
+  moment: ChosenMoment | undefined;
   /** Whether that page shows the form of settings. */
   showsSettings: boolean;
   /** The shared scenario that its recipient has chosen to continue by hand. */
@@ -119,6 +122,7 @@ const initial = (): State => ({
   paths: [],
   showsPanels: false,
   reading: false,
+  moment: undefined,
   showsSettings: false,
   continued: undefined,
   writing: false,

@@ -11,6 +11,7 @@ export interface Event {
   line?: number;
   ballot?: number;
   value?: number;
+  note?: number;
   from?: number;
   to?: number;
   cause?: number;

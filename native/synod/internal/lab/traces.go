@@ -116,6 +116,11 @@ func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
 
 	page := &webpage.Page{Fragment: target.String(), Title: "A recorded run"}
 	picture := &diagram.SVG{Title: "The run over time"}
+	page.Timeline, err = flight.TimelineOf(r.Log)
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "synod: warning: %s: %v\n", s.name, err)
+		page.Explanation = append(page.Explanation, "The timeline of this trace cannot be drawn.")
+	}
 	// The lines are paragraphs, because a page's list of steps comes only after its diagram.
 	for _, line := range flight.AccountOf(r.Log) {
 		page.Explanation = append(page.Explanation, codeSpan.ReplaceAllString(line.String(), "“$1”"))
@@ -127,7 +132,10 @@ func traceWebPage(s *scenarioInput) (*webpage.Page, error) {
 	if events := flight.CountEvents(r.Log); events > 0 {
 		page.Explanation = append(page.Explanation,
 			fmt.Sprintf("This page holds %d events.", events))
-		page.Diagram = drawTrace(r, picture)
+		// The diagram has space for only a moment of the period, which may well look healthy.
+		if page.Timeline == nil {
+			page.Diagram = drawTrace(r, picture)
+		}
 	}
 	return page, nil
 }
