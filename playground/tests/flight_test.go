@@ -41,7 +41,7 @@ func (p *tab) checkClusterTrace(killed, other *realNode) {
 		p.dropBytes(filepath.Base(name), b)
 	}
 	drop(report.File)
-	p.wait(currentLineJS)
+	p.awaitTimeline()
 	p.press("#story", "Open in the workbench")
 	p.do(`document.querySelector("[title^='To the end']").click()`)
 	p.wait(`document.querySelector("#tables th.down")`)
@@ -58,7 +58,8 @@ func (p *tab) checkClusterTrace(killed, other *realNode) {
 	p.awaitText(".legend, #legend", "alarm") // the diagram marks the mismatch
 	require.Empty(p.t, p.accessibilityViolations())
 	p.do(fmt.Sprintf("location.hash = %q", report.Link))
-	p.wait(`!document.querySelector(".replayed") && ` + currentLineJS)
+	p.wait(`!document.querySelector(".replayed")`)
+	p.awaitTimeline()
 }
 
 // corruptExcerpt corrupts an excerpt from `synod trace`. It changes the recorded hash of one

@@ -157,7 +157,13 @@ func TestLastMinuteOfALocalClusterSaysWhatHappened(t *testing.T) {
 	p.press(".action-bar", "Save the last minute")
 	p.clickOn(toastButton("Show what happened"))
 	p.awaitText(".key-moments", "ode "+old+", the leader,")
-	p.wait(currentLineJS)
+	p.awaitTimeline()
+	p.wait(element(`.kind-down[title^="node ` + old + `:"]`))
+
+	// The new leader's band begins with the messages of its election.
+	p.clickOn(`[...document.querySelectorAll(".timeline-band.kind-leading")]
+		.sort((a, b) => b.offsetLeft - a.offsetLeft)[0]`)
+	p.wait(element("#diagram") + ".checkVisibility()")
 }
 
 // powerCutTrace has two nodes that end together, one of which returns on a new disk. Node 3 has no

@@ -27,6 +27,11 @@ const SAME_TIME_US = 100_000;
 /** Nodes take about this long to react to a silence. */
 const REACTION_US = 1_000_000;
 
+const ABRIDGED_AWAY =
+  "This trace was abridged, and holds no messages of that moment. The sender's file may have some.";
+const NOT_RECORDED =
+  "No messages were recorded at that moment, except perhaps heartbeats, which a trace leaves out.";
+
 function isMessage(trace: Trace, i: number): boolean {
   const kind = trace.kind(i);
   return kind === Kind.Send || kind === Kind.Deliver || kind === Kind.Lose;
@@ -51,18 +56,19 @@ export function messagesAt(trace: Trace, at: number, chosen?: AccountLine): Mess
   if (event === undefined) return {};
   const nearest = { event, delay: trace.at(event) - at };
 
-  // In an excerpt, the gap before the nearest message may stand for thousands of others.
-  const reach = isAbridged(trace) ? SAME_TIME_US : REACTION_US;
+  // A timeline counts whole milliseconds.
+  const isAtMoment = (line: AccountLine): boolean =>
+    line.clock !== "" && Math.abs(trace.at(line.event) - at) < 1000;
+  const line = chosen ?? accountOf(trace).find(isAtMoment);
+
+  // In an excerpt, a gap may stand for thousands of messages. Only those around a line are kept.
+  const reach = isAbridged(trace) && !line ? SAME_TIME_US : REACTION_US;
   if (Math.abs(nearest.delay) > reach) return { nearest };
 
   const events = new Set<number>();
   for (let i = 0; i < trace.count; i++)
     if (Math.abs(trace.at(i) - at) <= REACTION_US) events.add(i);
 
-  // A timeline counts whole milliseconds.
-  const isAtMoment = (line: AccountLine): boolean =>
-    line.clock !== "" && Math.abs(trace.at(line.event) - at) < 1000;
-  const line = chosen ?? accountOf(trace).find(isAtMoment);
   const position = line ? positionOf(trace, line) : event + 1;
   // The diagram only hints at what follows the playhead, so one of the messages must precede it.
   const first = [...events].find((i) => isMessage(trace, i))!;
@@ -78,15 +84,14 @@ function afterArrival(trace: Trace, event: number, events: Set<number>): number 
 
 /** Says what the diagram cannot show about a moment, or returns "" if nothing is missing. */
 export function remarkAbout(trace: Trace, { position, nearest }: Messages): string {
-  if (isAbridged(trace)) {
-    return position === undefined
-      ? "This trace was abridged, and holds no messages of that moment. The sender's file may have some."
-      : "This trace was abridged, so some messages may be missing.";
-  }
-  if (position === undefined)
-    return "No messages were recorded at that moment, except perhaps heartbeats, which a trace leaves out.";
-  const delay = nearest?.delay ?? 0;
-  return Math.abs(delay) > SAME_TIME_US ? `The nearest message is ${describeDelay(delay)}.` : "";
+  if (position === undefined) return isAbridged(trace) ? ABRIDGED_AWAY : NOT_RECORDED;
+
+  const remarks: string[] = [];
+  if (isAbridged(trace))
+    remarks.push("This trace was abridged, so some messages may be missing.");
+  if (nearest && Math.abs(nearest.delay) > SAME_TIME_US)
+    remarks.push(`The nearest message is ${describeDelay(nearest.delay)}.`);
+  return remarks.join(" ");
 }
 
 /** Describes a delay in microseconds, as in "0.8 s later". */

@@ -34,8 +34,12 @@ test("a quiet moment has no position", () => {
 });
 
 test("a gap in an excerpt is not taken for silence", () => {
-  const messages = messagesAt(excerpt, 10 * SECOND);
+  assert.equal(messagesAt(whole, 0.5 * SECOND).position, 2);
+  const messages = messagesAt(excerpt, 0.5 * SECOND);
   assert.equal(messages.position, undefined);
   assert.match(remarkAbout(excerpt, messages), /abridged/);
-  assert.match(remarkAbout(excerpt, messagesAt(excerpt, 0)), /may be missing/);
+  assert.match(
+    remarkAbout(excerpt, messagesAt(excerpt, 10 * SECOND)),
+    /may be missing.*0\.6 s later/,
+  );
 });
