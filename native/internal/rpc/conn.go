@@ -53,6 +53,7 @@ type conn struct {
 	lastCanceledStream    uint32 // ID of the stream that the client reset most recently
 	highestAcceptedStream uint32 // highest stream ID that the server has accepted
 	state                 connState
+	quiet                 bool // the server sends nothing yet; see StayQuietUntil
 	frameWriter
 	bdpPing delayedBDPPing
 	connMemoryAndDeadlines
@@ -188,6 +189,7 @@ func (c *conn) handleError(err error) bool {
 	}
 	if code, ok := errors.AsType[http2.ConnectionError](err); ok {
 		c.mu.Lock()
+		c.quiet = false
 		c.queueUint32Frame(http2.FrameGoAway, 0, c.highestAcceptedStream, uint32(code))
 		c.mu.Unlock()
 		_ = c.socket.SetDeadline(time.Now().Add(closeTimeout))
@@ -204,8 +206,11 @@ var drainPingPayload = [8]byte{'d', 'r', 'a', 'i', 'n'}
 // 9113, 6.8).
 func (c *conn) drain() {
 	c.mu.Lock()
-	was := c.state
-	if was == stateOpen {
+	// A client without a handshake has no calls, and would not acknowledge a GOAWAY.
+	unused := c.state == stateAwaitPreface || c.quiet
+	if unused {
+		c.state = max(c.state, stateDraining) // a request that is just arriving must not run
+	} else if c.state == stateOpen {
 		c.state = stateGoAwaySent
 		c.queueUint32Frame(http2.FrameGoAway, 0, math.MaxInt32, uint32(http2.ErrCodeNo))
 		c.queueFrame(http2.FramePing, 0, 0, drainPingPayload[:])
@@ -217,7 +222,7 @@ func (c *conn) drain() {
 		})
 	}
 	c.mu.Unlock()
-	if was == stateAwaitPreface {
+	if unused {
 		c.close()
 	}
 }

@@ -15,6 +15,7 @@
 // every path on the port.
 //
 // A handler can call [StepAside] to make its client prefer other servers for a moment.
+// [Server.StayQuietUntil] does that for all clients of a server that is not ready yet.
 //
 // # Limits
 //

@@ -77,6 +77,7 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	defer c.mu.Unlock()
 
 	c.highestOpenedStream = id
+	c.quiet = false // this client does not wait for the handshake, so silence would not move it
 	if c.state >= stateDraining || len(c.calls) == maxStreams {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeRefusedStream}
 	}
@@ -309,6 +310,8 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 			c.initialStreamWindow = int64(s.Val)
 		case http2.SettingHeaderTableSize:
 			c.hpackEncoder.SetMaxDynamicTableSize(s.Val)
+		case settingEager:
+			c.quiet = false
 		}
 		return s.Valid()
 	})

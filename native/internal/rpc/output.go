@@ -219,7 +219,7 @@ func (c *conn) removeCall(call *Call) {
 
 // flush writes as much as the socket accepts without blocking, and leaves the rest to a goroutine.
 func (c *conn) flush() {
-	if c.writing {
+	if c.writing || c.quiet {
 		return
 	}
 	if w, ok := c.socket.(socket.TryWriter); ok && len(c.buf) > 0 {
@@ -240,7 +240,7 @@ func (c *conn) countSent(bytes int) {
 // into the same write.
 func (c *conn) flushSoon() {
 	switch {
-	case c.writing || c.state == stateClosed:
+	case c.writing || c.quiet || c.state == stateClosed:
 	case len(c.buf) > 0:
 		c.writing = true
 		go c.writeLoop()

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"net"
 	"net/http"
 	"sync"
@@ -44,6 +45,7 @@ type Server struct {
 	opt                      Options
 	methods                  map[string]*registeredMethod // by path: /package.Service/Method
 	httpHandler              http.Handler                 // nil if only gRPC is served
+	ready                    context.Context              // nil unless StayQuietUntil was called
 	bytesReceived, bytesSent atomic.Uint64
 
 	mu             sync.Mutex
@@ -101,6 +103,8 @@ func (s *Server) Traffic() (received, sent uint64) {
 func (s *Server) ServeConn(socket net.Conn, first []byte) {
 	c := newConn(s, socket, first)
 	defer c.close()
+	release := c.beginQuiet()
+	defer release()
 	c.delayHandshake()
 	s.mu.Lock()
 	if s.stopped {

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -106,7 +107,7 @@ func (f *Flags) connectAndNotify(attempt context.Context, endpoint string,
 	if config != nil {
 		transport = explainingTransport{credentials.NewTLS(config), f}
 	}
-	transport = notifyingTransport{transport, accepted}
+	transport = notifyingTransport{eagerTransport{transport}, accepted}
 
 	opts := []grpc.DialOption{grpc.WithTransportCredentials(transport)}
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
@@ -199,6 +200,22 @@ func (t explainingTransport) ClientHandshake(ctx context.Context, authority stri
 	conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	secure, info, err := t.TransportCredentials.ClientHandshake(ctx, authority, conn)
 	return secure, info, t.flags.ExplainDistrust(err)
+}
+
+// eagerTransport asks a node that is starting to answer at once. The commands choose among the
+// nodes themselves, and must be able to diagnose such a node.
+type eagerTransport struct {
+	credentials.TransportCredentials
+}
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (t eagerTransport) ClientHandshake(ctx context.Context, authority string,
+	conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, info, err := t.TransportCredentials.ClientHandshake(ctx, authority, conn)
+	if err != nil {
+		return nil, nil, err
+	}
+	return rpc.Eager(conn), info, nil
 }
 
 // errorHints map parts of gRPC's error texts to advice about the flag that probably caused the
