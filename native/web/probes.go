@@ -24,8 +24,13 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// healthProbeTimeout is the timeout of a health check's read, as in etcd.
-const healthProbeTimeout = 7 * time.Second
+const (
+	// healthProbeTimeout is the timeout of a health check's read, as in etcd.
+	healthProbeTimeout = 7 * time.Second
+	// startingProbeTimeout replaces it at a node that has not caught up since it started, which can
+	// take minutes. It is not zero, because most starts end a round trip after a leader is known.
+	startingProbeTimeout = 100 * time.Millisecond
+)
 
 // ProbeServer returns an http.Server for the client port. It serves the monitoring endpoints that
 // etcd has on that port, the JSON gateway and /kv, but not the page.
@@ -162,10 +167,18 @@ func (o *Options) checkReadSucceeds(ctx context.Context, local bool) error {
 	if err := o.check(health.Reads)(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx,
-		base.ScaleTimeout(healthProbeTimeout, o.Node.ElectionTimeout()))
+
+	limit := base.ScaleTimeout(healthProbeTimeout, o.Node.ElectionTimeout())
+	starting := !o.Node.CaughtUp()
+	if starting {
+		limit = startingProbeTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	_, err := o.Node.Read(ctx, command)
+	if starting && errors.Is(err, context.DeadlineExceeded) {
+		return errors.New(health.Starting.New().What)
+	}
 	return err
 }
 
