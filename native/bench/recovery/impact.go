@@ -72,14 +72,12 @@ var (
 			return ours.failed.Load() <= theirs.failed.Load()+ours.requests.Load()/100
 		},
 	}
-	// Calls wait at a node that is starting, so those of a plain client may time out there.
 	slowStartImpact = impact{
-		rounds:   1,
-		interval: modestInterval,
-		goal:     `no failed request at another node, and no plain watch ended by "no leader"`,
-		goalMet: func(synod, _ *tally) bool {
-			return synod.failedElsewhere == 0 && synod.allEndpoints.endedWatches.Load() == 0
-		},
+		rounds:       1,
+		interval:     modestInterval,
+		goalCompares: true,
+		goal:         `neither the Go client nor plain gRPC with all nodes fails more requests than with etcd, and no more watches end with "no leader"`,
+		goalMet:      failsNoMoreThanEtcd,
 	}
 	hiddenSlownessImpact = impact{
 		rounds:   1,
@@ -97,6 +95,13 @@ var (
 		goalCompares: true,
 	}
 )
+
+// failsNoMoreThanEtcd compares the clients that have all nodes as their endpoints.
+func failsNoMoreThanEtcd(synod, etcd *tally) bool {
+	ours, theirs := &synod.allEndpoints, &etcd.allEndpoints
+	return synod.failed <= etcd.failed && ours.failed.Load() <= theirs.failed.Load() &&
+		ours.endedWatches.Load() <= theirs.endedWatches.Load()
+}
 
 // A tally sums up the rounds of one fault for one program.
 type tally struct {

@@ -58,8 +58,9 @@
 //	freeze        SIGSTOP for the leader. Synod should be no worse than etcd.
 //	empty         A follower restarts with an empty disk. It should vote again without a command,
 //	              and no request at another node should fail.
-//	restart-*     The nodes restart in turn, or one returns far behind, cut off, or before the
-//	              others. Plain gRPC should fail about as rarely as with etcd.
+//	restart-*     The nodes restart in turn, a second apart, or one returns before the others.
+//	              Plain gRPC should fail about as rarely as with etcd. If a follower returns far
+//	              behind or cut off, neither client should fail more requests than with etcd.
 //	slow-links    The leader's packets take 400 ms each way. The median write at the other nodes
 //	              should at most double.
 //	slow-disk     The leader's syncs take 800 ms, it loses 20% of its packets each way, or it is

@@ -15,6 +15,9 @@ const (
 	// loadTimeAroundRestarts is how long the load runs before the first restart and after the last
 	// one.
 	loadTimeAroundRestarts = 2 * time.Second
+	// pauseBetweenRestarts is gRPC's delay before it reconnects. If all nodes restarted within that
+	// time, a client would have no connection left, and its own delay would count as a pause.
+	pauseBetweenRestarts = time.Second
 )
 
 func rollingRestartBenchmark() benchmark {
@@ -47,7 +50,7 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	time.Sleep(loadTimeAroundRestarts)
 	begin := time.Now()
 	err = restartNodesInTurn(ctx, x, leader)
-	took := time.Since(begin)
+	took := time.Since(begin) - (servers.Nodes-1)*pauseBetweenRestarts
 	time.Sleep(loadTimeAroundRestarts)
 	end := time.Now()
 
@@ -74,7 +77,7 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 
 	return []metric{
 		{name: "longest pause of writes, seconds", value: pause.Seconds(), decimals: 2},
-		{name: "seconds to restart all nodes", value: took.Seconds(), decimals: 2},
+		{name: "seconds to restart all, without pauses", value: took.Seconds(), decimals: 2},
 	}, nil
 }
 
@@ -82,7 +85,10 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 // change their leader once.
 func restartNodesInTurn(ctx context.Context, x *cluster, leader int) error {
 	others := followers(leader)
-	for _, i := range []int{others[0], others[1], leader} {
+	for n, i := range []int{others[0], others[1], leader} {
+		if n > 0 {
+			sleep(ctx, pauseBetweenRestarts)
+		}
 		if err := x.terminateNode(i); err != nil {
 			return err
 		}

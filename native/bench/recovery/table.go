@@ -124,7 +124,7 @@ var faults = []fault{
 		hits:   oneFollower,
 		length: 15 * sec,
 		limit:  slowLimit,
-		impact: &restartImpact,
+		impact: &slowStartImpact,
 	},
 	{
 		name:   "restart-all",
