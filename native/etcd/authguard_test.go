@@ -75,13 +75,13 @@ type grpcServer interface {
 	Stop()
 }
 
-func dialServer(t *testing.T, s grpcServer) *grpc.ClientConn {
+func dialServer(t *testing.T, s grpcServer, options ...grpc.DialOption) *grpc.ClientConn {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go s.Serve(l)
 	t.Cleanup(s.Stop)
 	conn, err := grpc.NewClient(l.Addr().String(),
-		grpc.WithTransportCredentials(insecure.NewCredentials()))
+		append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn

@@ -23,6 +23,7 @@ const (
 type monitoredNode interface {
 	impaired() bool      // something other than load would explain a read that gets no answer
 	refusesWrites() bool // it is a follower that cannot write its log
+	conditions() health.Set
 	// nextUpdate returns a channel that is closed when impaired may have changed, or nil if the
 	// caller has to poll.
 	nextUpdate() <-chan struct{}
@@ -34,6 +35,8 @@ func (n nodeAdapter) logger() *slog.Logger { return base.LoadOf(n.Node).Config.L
 
 func (n nodeAdapter) health() base.Health { return base.LoadOf(n.Node).Health }
 
+func (n nodeAdapter) conditions() health.Set { return n.health().Conditions() }
+
 func (n nodeAdapter) nextUpdate() <-chan struct{} {
 	if time.Since(n.Node.Status().Updated) > probeInterval {
 		return nil // an event loop that is stuck cannot announce it
@@ -42,12 +45,12 @@ func (n nodeAdapter) nextUpdate() <-chan struct{} {
 }
 
 func (n nodeAdapter) impaired() bool {
-	return n.health().Conditions().Fails(health.Unimpaired) || n.refusesWrites()
+	return n.conditions().Fails(health.Unimpaired) || n.refusesWrites()
 }
 
 func (n nodeAdapter) refusesWrites() bool {
 	s := n.Node.Status()
-	return n.health().Conditions().Fails(health.Writes) && s.Leader != s.Node
+	return n.conditions().Fails(health.Writes) && s.Leader != s.Node
 }
 
 // strandedReporter is a Node that knows whether it has fallen behind while it cannot write its log.

@@ -15,6 +15,7 @@ type nodeWithCapabilities struct {
 	synodNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
 	period    atomic.Pointer[period] // the current one; see availability.go
+	startup   *startup               // nil unless clients wait for the node's start
 	newWrites writeObservers
 
 	authProvider    Authority

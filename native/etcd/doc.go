@@ -101,10 +101,6 @@
 //     its log and is behind may never recover, so it ends such streams too.
 //   - Other clients may not retry, so their calls wait.
 //
-// A node that is catching up after its start follows the same rules, because it cannot know whether
-// a client, or a proxy in front of it, would repeat a refused call. However, it ends the streams of
-// other clients with "not ready" instead of "no leader", so that they resume (see startup.go).
-//
 // A [Frontend] also asks Go clients with leases, or with a password and a watch that keeps coming
 // back, to reconnect. It then delays new gRPC connections by up to a second, during which these
 // clients use their other endpoints. A server from [NewServer] cannot do that, so such a stream may
@@ -114,6 +110,22 @@
 // after GOAWAY. Refusing connections would also end serializable reads and diagnosis. A fixed delay
 // before each refusal either slows down clients with several endpoints, or lets those with one use
 // up their 100 attempts.
+//
+// # Nodes that are starting
+//
+// Until its node has caught up for the first time, a server keeps clients waiting, as etcd does.
+// [RedirectClients] turns this off too.
+//
+//   - A [Frontend] withholds its HTTP/2 handshake, unless the client sends a request anyway. gRPC
+//     clients use their other endpoints meanwhile. A server from [NewServer] cannot do that.
+//   - A call that needs the cluster waits before it is proposed, and so does a new watch (see
+//     startupwait.go). Without a leader, it fails as soon as it would at a running node.
+//   - The rules above still apply, except that requiring a leader is no reason for a refusal while
+//     the node has one. The streams of other clients end with "not ready" instead of "no leader",
+//     so that they resume.
+//
+// The waiting ends after 20 s without a leader, after two minutes in any case, and early if the
+// node lacks space or needs an operator (see startup.go).
 //
 // # What etcd's Go client sees
 //
@@ -169,7 +181,8 @@
 //     authtoken.go
 //   - Members and maintenance: cluster.go, plan.go, maintenance.go, alarm.go, snapshot.go, usage.go
 //   - Nodes that cannot serve: availability.go, leader.go, health.go, sharedcheck.go, redirect.go,
-//     resume.go, returningcalls.go, startup.go
+//     resume.go, returningcalls.go
+//   - Nodes that are starting: startup.go, startupwait.go
 //   - The JSON gateway: gateway.go, gatewayroutes.go, gatewaycall.go, gatewaybody.go,
 //     gatewayjson.go
 //   - The endpoint /kv: pipeline.go, pipelineinput.go

@@ -86,7 +86,7 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	w.startedAt = time.Now()
 
 	local, ok := w.decode(message, &r)
-	mayBeHeld := !local && !h.hasCaughtUpOnce() && !isGoClient(c.Header) // see startupGate
+	mayBeHeld := !local && !h.hasCaughtUpOnce() // see holdUnary
 	if !ok || mayBeHeld || lacksRequiredLeader(h.node, c.Header) ||
 		(h.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
 		h.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {

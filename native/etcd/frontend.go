@@ -75,6 +75,9 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 		Refused:         set.serviceBase.reportRefusedCall,
 	})
 	f.rpcHandle = f.rpcServer.Handle()
+	if startup := set.serviceBase.node.startup; startup != nil {
+		f.rpcServer.StayQuietUntil(startup.over)
+	}
 
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
 		ownTransport)

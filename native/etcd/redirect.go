@@ -25,6 +25,8 @@ const (
 	watchPath     = "/etcdserverpb.Watch/Watch"
 	keepAlivePath = "/etcdserverpb.Lease/LeaseKeepAlive"
 	observePath   = "/v3electionpb.Election/Observe"
+
+	rangeStreamPath = "/etcdserverpb.KV/RangeStream"
 )
 
 var (
@@ -73,6 +75,7 @@ func (b serviceBase) needsCluster(ctx context.Context, method string, request an
 func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
 	header := metadataLookupFunc(ctx)
+	catchingUp := b.node.startup.isCatchingUp()
 	p := b.node.period.Load()
 	login, isLogin := r.(*pb.AuthenticateRequest)
 	deadline, limited := ctx.Deadline()
@@ -90,15 +93,26 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 			return (&authServer{b}).repeatLogin(ctx, login)
 		}
 		return answer, err
-	case requiresLeader(header):
+	case requiresLeader(header) && !catchingUp:
 		return nil, rpctypes.ErrGRPCNoLeader
 	case !isGoClient(header): // it may not retry
 		return next(ctx, r)
 	}
 
-	returning, forget := p.returning.note(ctx, info.FullMethod, r)
+	// A proxy may open a new connection for each attempt, which a long catch-up would use up.
+	connection := connectionOf(ctx)
+	if catchingUp {
+		connection = connectionID{}
+	}
+	returning, forget := p.returning.note(ctx, connection, info.FullMethod, r)
 	err := rpctypes.ErrGRPCNoLeader
 	switch {
+	case returning && catchingUp: // the client has no better endpoint, so holdUnary lets it wait
+		answer, err := next(ctx, r)
+		if mayBeForWatch && status.Code(err) == codes.Unavailable {
+			return nil, errRetryLogin
+		}
+		return answer, err
 	case mayBeForWatch && returning:
 		return (&authServer{b}).repeatLogin(ctx, login)
 	case mayBeForWatch:
@@ -194,7 +208,7 @@ func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 		}
 		s = &peekedStream{s, first}
 
-		returning, forget := p.returning.note(ctx, method, first)
+		returning, forget := p.returning.note(ctx, connectionOf(ctx), method, first)
 		if !returning {
 			time.Sleep(minRetryGap / 4) // KeepAliveOnce does not pause between its attempts
 			return errStreamMoved
@@ -210,6 +224,7 @@ func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 	if method == keepAlivePath && !required { // KeepAliveOnce fails by itself
 		return next(service, s)
 	}
+	end.outlastsCatchUp = required && method != keepAlivePath // see holdStream
 	if method == watchPath && !required {
 		end.watches = newResumeTracker(s)
 		s = end.watches
@@ -245,6 +260,8 @@ type streamEnd struct {
 	err    error
 	grace  time.Duration // how long the node must have been unavailable
 	minAge time.Duration // how long the stream must have been open
+	// outlastsCatchUp keeps the stream open at a starting node, for as long as that has a leader.
+	outlastsCatchUp bool
 	// watches is nil unless the stream has watches that the client will try to resume.
 	watches *resumeTracker
 }
@@ -261,6 +278,10 @@ func (s streamEnd) await(ctx context.Context, node *nodeWithCapabilities) error 
 		case <-ctx.Done():
 			return nil
 		case <-due:
+			if s.outlastsCatchUp && (node.startup.isCatchingUp() || base.Closed(p.ended)) {
+				s.minAge = time.Since(opened) + leaderCheckInterval
+				continue
+			}
 			if s.watches == nil || !s.watches.resumesBelow(node.compactionHorizon()) {
 				return s.err
 			}

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,8 +19,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -82,6 +85,12 @@ func (c *threeNodeCluster) awaitCatchUp(id paxos.NodeID) {
 	}, time.Minute, 10*time.Millisecond)
 }
 
+// dialEagerly connects as a proxy does, whose calls do not wait for the handshake.
+var dialEagerly = grpc.WithContextDialer(func(ctx context.Context, at string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", at)
+	return rpc.Eager(conn), err
+})
+
 func watchFrom(revision int64) *pb.WatchRequest {
 	return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: revision}}}
@@ -110,7 +119,7 @@ func TestRestartedNodeRefusesATokenInvalidatedWhileItWasDown(t *testing.T) {
 	u.ok(u.AuthEnable(t.Context()))
 	c.stop(1, 2)
 	c.start(3)
-	conn := dialServer(t, NewFrontend(c.node(3)))
+	conn := dialServer(t, NewFrontend(c.node(3)), dialEagerly)
 	_, err = pb.NewKVClient(conn).Range(ann,
 		&pb.RangeRequest{Key: []byte("ann"), Serializable: true})
 	require.NoError(t, err, "a serializable read needs no quorum")
@@ -145,7 +154,7 @@ func TestWatchIsRetryableIfItsNodeCannotCatchUp(t *testing.T) {
 	n := newReplica(t, nil).(nodeAdapter)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")
 	require.NoError(t, err)
-	conn := dialServer(t, NewFrontend(startingNode{failingReadNode{n, ErrNoLeader}}))
+	conn := dialServer(t, NewFrontend(startingNode{failingReadNode{n, ErrNoLeader}}), dialEagerly)
 	require.Equal(t, nodeErrorToGRPC(ErrNotReady).Error(),
 		firstReply(t.Context(), conn, "/etcdserverpb.Watch/Watch", watchFrom(0)),
 		"clients give up after ErrGRPCNoLeader")

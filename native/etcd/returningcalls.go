@@ -46,11 +46,11 @@ type refusalCount struct {
 
 // note counts an attempt of a call, and reports whether it has been refused maxRefusals times.
 // That stays true until the caller calls forget, or the call stays away for refusalLifetime.
-func (r *returningCalls) note(ctx context.Context, method string, request any) (
-	returning bool, forget func()) {
+func (r *returningCalls) note(ctx context.Context, connection connectionID, method string,
+	request any) (returning bool, forget func()) {
 	deadline, _ := ctx.Deadline()
 	id := callIdentity{method: method, deadline: deadline.UnixMilli() / deadlineStep.Milliseconds()}
-	id.connection = connectionOf(ctx)
+	id.connection = connection
 	if m, ok := request.(pbwire.Message); ok {
 		encoded, _ := pbwire.Marshal(m) // the request has just been decoded, so it can be encoded
 		id.request = crc32.ChecksumIEEE(encoded)

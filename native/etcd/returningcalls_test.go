@@ -21,7 +21,9 @@ func TestNoTableKeepsAClosedConnection(t *testing.T) {
 	calls, passwords := new(returningCalls), newPasswordChecker()
 	turns, longTurns := newTurnQueue(0), newLongTurnQueue(0)
 	tables := map[string]func(context.Context){
-		"refused calls": func(ctx context.Context) { calls.note(ctx, watchPath, nil) },
+		"refused calls": func(ctx context.Context) {
+			calls.note(ctx, connectionOf(ctx), watchPath, nil)
+		},
 		"passwords": func(ctx context.Context) {
 			require.NoError(t, passwords.check(ctx, &kv.User{Password: hash}, "pw"))
 		},
@@ -45,7 +47,8 @@ func TestRefusedCallsAreForgottenDuringALongOutage(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		var calls returningCalls
 		for range 100 {
-			calls.note(peer.NewContext(t.Context(), new(peer.Peer)), watchPath, nil)
+			ctx := peer.NewContext(t.Context(), new(peer.Peer))
+			calls.note(ctx, connectionOf(ctx), watchPath, nil)
 			time.Sleep(time.Second)
 		}
 		time.Sleep(2 * refusalLifetime)

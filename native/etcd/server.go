@@ -70,8 +70,9 @@ type serverSettings struct {
 }
 
 // RedirectClients returns an option for NewServer and NewFrontend that says whether a node that
-// cannot serve sends its clients to other nodes. That is the default. Otherwise their requests wait
-// and fail at that node, as they do with etcd.
+// cannot serve sends its clients to other nodes, and whether one that is starting keeps them
+// waiting until it has caught up. That is the default. Otherwise such a node accepts every request,
+// which fails unless the node recovers within seconds.
 func RedirectClients(on bool) grpc.ServerOption { return redirectOption{on: on} }
 
 type redirectOption struct {
@@ -112,16 +113,22 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 	}
 	set.serviceBase = e
 
+	monitored, monitors := node.(monitoredNode)
+	monitors = monitors && redirect
+	if monitors {
+		go e.node.monitorAvailability(ctx, monitored)
+		e.node.startup = e.beginStartup(ctx, monitored)
+	}
+
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
-		e.redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
+		e.redirectUnary, leaderUnaryInterceptor(e.node), e.holdUnary, e.checkUnaryAccess)
 	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream)
-	if monitored, ok := node.(monitoredNode); ok && redirect {
-		go e.node.monitorAvailability(ctx, monitored)
+	if monitors {
 		set.streamInterceptors = append(set.streamInterceptors, e.keepStreamsResumable)
 	}
 	set.streamInterceptors = append(set.streamInterceptors, e.redirectStream,
-		leaderStreamInterceptor(e.node), e.checkStreamAccess)
+		leaderStreamInterceptor(e.node), e.holdStream, e.checkStreamAccess)
 
 	return set
 }

@@ -3,24 +3,30 @@ package etcd
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	_ "google.golang.org/grpc/health" // it enables health checks in clients
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
-	"google.golang.org/grpc/stats"
+	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/internal/rpc"
 )
 
 const (
@@ -41,10 +47,10 @@ func (c *troubledCluster) plainClientWith(nodes int, serviceConfig string,
 	}
 	addresses := manual.NewBuilderWithScheme("nodes")
 	addresses.InitialState(state)
-	options = append(options, c.dialer(), grpc.WithResolvers(addresses),
+	defaults := []grpc.DialOption{c.dialer(), grpc.WithResolvers(addresses),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultServiceConfig(serviceConfig))
-	conn, err := grpc.NewClient("nodes:///all", options...)
+		grpc.WithDefaultServiceConfig(serviceConfig)}
+	conn, err := grpc.NewClient("nodes:///all", append(defaults, options...)...)
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close() })
 	conn.Connect()
@@ -52,14 +58,8 @@ func (c *troubledCluster) plainClientWith(nodes int, serviceConfig string,
 	return conn
 }
 
-// restart makes a node behave as if it had just started, until its trouble ends.
-func (n *troubledNode) restart(why trouble) {
-	n.starting.Store(true)
-	n.setTrouble(why)
-}
-
 // untilUnavailable is how long a restarted troubledNode takes to become unavailable.
-const untilUnavailable = unavailableAfter + 2*monitorTick
+const untilUnavailable = time.Second + unavailableAfter + 2*monitorTick
 
 // countFailures starts three calls at once every 40 ms, for some time. A timeout of 0 means none.
 func countFailures(during, timeout time.Duration, call func(context.Context) error) int64 {
@@ -117,7 +117,7 @@ func TestClientThatChecksHealthAvoidsANodeThatCatchesUp(t *testing.T) {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 			c.nodes[0].restart(troubleLeaderLink)
 			time.Sleep(untilUnavailable) // a real node fails the check from its start
-			conn := c.plainClientWith(endpoints, healthyRoundRobin)
+			conn := c.plainClientWith(endpoints, healthyRoundRobin, c.eagerDialer())
 			require.Zero(t, countFailures(4*time.Second, 3*time.Second, putOn(conn, 0)))
 			require.Zero(t, countFailures(time.Second, 0, watchOn(conn)))
 
@@ -128,130 +128,319 @@ func TestClientThatChecksHealthAvoidsANodeThatCatchesUp(t *testing.T) {
 	}
 }
 
-// attemptCounter is a stats.Handler that counts attempts, including gRPC's transparent retries.
-type attemptCounter struct{ attempts atomic.Int64 }
-
-func (*attemptCounter) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
-func (*attemptCounter) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
-func (*attemptCounter) HandleConn(context.Context, stats.ConnStats)                       {}
-
-func (a *attemptCounter) HandleRPC(_ context.Context, event stats.RPCStats) {
-	if _, begins := event.(*stats.Begin); begins {
-		a.attempts.Add(1)
-	}
-}
-
-func TestStartingNodeServesEachCallAtItsFirstAttempt(t *testing.T) {
-	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		var counter attemptCounter
-		conn := c.plainClientWith(1, roundRobin, grpc.WithStatsHandler(&counter))
-		c.nodes[0].restart(troubleLeaderLink)
-		time.Sleep(untilUnavailable)
-		time.AfterFunc(2*time.Second, c.heal)
-		require.Zero(t, countFailures(time.Second, 3*time.Second, putOn(conn, 0)))
-		require.EqualValues(t, 75, counter.attempts.Load())
-	})
-}
-
-func TestPlainClientWithOneEndpointWaitsForTheCatchUp(t *testing.T) {
-	for _, timeout := range []time.Duration{0, 3 * time.Second, time.Hour} {
-		for _, kind := range []string{"put", "watch"} {
-			inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-				conn := c.plainClient(1)
-				call := putOn(conn, 0)
-				if kind == "watch" {
-					call = watchOn(conn)
-				}
-				c.nodes[0].restart(troubleLeaderLink)
-				time.Sleep(untilUnavailable)
-				time.AfterFunc(2*time.Second, c.heal)
-				require.Zero(t, countFailures(time.Second, timeout, call), "%s, %v", kind, timeout)
-			})
-		}
-	}
-}
-
-func TestLargeOrUrgentCallWaitsAtAStartingNode(t *testing.T) {
-	const large, brief = 300 << 10, 300 * time.Millisecond
-	for bytes, timeout := range map[int]time.Duration{large: time.Minute, 0: brief} {
+func TestClientsWithOtherEndpointsAvoidAStartingNode(t *testing.T) {
+	for _, why := range []trouble{troubleNoLeader, troubleLeaderLink} {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-			put := putOn(c.plainClient(1), bytes)
-			c.nodes[0].restart(troubleLeaderLink)
-			time.Sleep(untilUnavailable)
-			time.AfterFunc(brief/2, c.heal)
-			require.NoError(t, put(c.within(timeout)))
+			plain, goClient := c.plainClient(3), c.client(3, "")
+			c.nodes[0].restart(why)
+			for name, call := range map[string]func(context.Context) error{
+				"put":    putOn(plain, 0),
+				"watch":  requiringLeader(watchOn(plain)),
+				"Go put": goPut(goClient),
+			} {
+				require.Zero(t, countFailures(5*time.Second, time.Second, call), name)
+			}
 		})
 	}
 }
 
+func goPut(client *clientv3.Client) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := client.Put(ctx, "k", "v")
+		return err
+	}
+}
+
+// eagerDialer connects as a proxy does, whose calls do not wait for the handshake.
+func (c *troubledCluster) eagerDialer() grpc.DialOption {
+	return grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := c.dial(ctx, address)
+		return rpc.Eager(conn), err
+	})
+}
+
+// proxyClient returns a connection that delivers its calls to the first node, even while it starts.
+func (c *troubledCluster) proxyClient() *grpc.ClientConn {
+	return c.plainClientWith(1, roundRobin, c.eagerDialer())
+}
+
+// proxiedGoClient returns etcd's Go client behind a proxy that uses the first nodes in turn. Like
+// nginx, the proxy opens a connection for each attempt of a unary call.
+func (c *troubledCluster) proxiedGoClient(nodes int64) *clientv3.Client {
+	var turn atomic.Int64
+	forward := func(ctx context.Context, method string, in, out any, _ *grpc.ClientConn,
+		_ grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		conn, err := grpc.NewClient(fmt.Sprint("passthrough:///n:", turn.Add(1)%nodes),
+			c.eagerDialer(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		return conn.Invoke(ctx, method, in, out, opts...)
+	}
+	client, err := clientv3.New(clientv3.Config{
+		Logger:      zap.NewNop(),
+		Endpoints:   []string{"n:0"},
+		DialOptions: []grpc.DialOption{c.eagerDialer(), grpc.WithChainUnaryInterceptor(forward)},
+	})
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
+func TestCallsWaitForALongCatchUp(t *testing.T) {
+	for _, timeout := range []time.Duration{0, time.Minute} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			c.nodes[0].restart(troubleLeaderLink)
+			direct, proxy := c.plainClient(1), c.proxyClient()
+			time.AfterFunc(15*time.Second, c.heal)
+
+			var all sync.WaitGroup
+			for name, call := range map[string]func(context.Context) error{
+				"direct put":       putOn(direct, 0),
+				"direct watch":     watchOn(direct),
+				"put":              putOn(proxy, 0),
+				"watch":            watchOn(proxy),
+				"hasleader, put":   requiringLeader(putOn(proxy, 0)),
+				"hasleader, watch": requiringLeader(watchOn(proxy)),
+				"Go put":           goPut(c.proxiedGoClient(1)),
+			} {
+				// One call comes before the node turns any clients away, and one after.
+				for _, delay := range []time.Duration{0, 2 * untilUnavailable} {
+					all.Go(func() {
+						time.Sleep(delay)
+						assert.Zero(t, countFailures(time.Millisecond, timeout, call), name)
+					})
+				}
+			}
+			all.Wait()
+			require.EqualValues(t, 4*2*3, c.nodes[0].commandCount(), "each write is executed once")
+		})
+	}
+}
+
+func TestGoClientBehindAProxyStillLeavesAStartingNode(t *testing.T) {
+	for _, why := range []trouble{troubleNoLeader, troubleLeaderLink} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			c.nodes[0].restart(why)
+			time.Sleep(untilUnavailable)
+			require.Zero(t, countFailures(time.Second, time.Second, goPut(c.proxiedGoClient(3))))
+		})
+	}
+}
+
+func TestWaitingWriteIsNotExecutedAfterItsDeadline(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		err := putOn(c.proxyClient(), 0)(c.within(10 * time.Second))
+		require.Equal(t, codes.DeadlineExceeded, status.Code(err))
+		c.heal()
+		time.Sleep(goalTime)
+		require.Zero(t, c.nodes[0].commandCount())
+	})
+}
+
+// requireFailsAfter checks that a call without a deadline fails with an error after some time.
+func requireFailsAfter(t *testing.T, wait time.Duration, want error,
+	call func(context.Context) error) {
+	t.Helper()
+	began := time.Now()
+	require.ErrorIs(t, call(t.Context()), want)
+	require.InDelta(t, wait.Seconds(), time.Since(began).Seconds(), 2*monitorTick.Seconds())
+}
+
+func TestCallAtAStartingNodeWithoutALeaderFailsAsSoonAsAnyOther(t *testing.T) {
+	// The second call is still waiting when the startup ends.
+	for _, delay := range []time.Duration{0, maxStartupWithoutLeader - time.Second} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			c.nodes[0].restart(troubleNoLeader)
+			put := putOn(c.proxyClient(), 0)
+			time.Sleep(delay)
+			requireFailsAfter(t, 0, rpctypes.ErrGRPCNoLeader, requiringLeader(put))
+			requireFailsAfter(t, base.LeaderWait, rpctypes.ErrGRPCNoLeader, put)
+		})
+	}
+}
+
+func TestWaitingCallOutlastsAnElectionButNotTheLossOfAQuorum(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		n := c.nodes[0]
+		n.restart(troubleLeaderLink)
+		time.AfterFunc(7500*time.Millisecond, func() { n.setTrouble(troubleNoLeader) })
+		time.AfterFunc(8500*time.Millisecond, func() { n.setTrouble(troubleLeaderLink) })
+		time.AfterFunc(30*time.Second, func() { n.setTrouble(troubleNoLeader) })
+		requireFailsAfter(t, 30*time.Second+unavailableAfter, rpctypes.ErrGRPCNoLeader,
+			putOn(c.proxyClient(), 0))
+	})
+}
+
+func staleReadOn(conn *grpc.ClientConn) func(context.Context) error {
+	return func(ctx context.Context) error {
+		read := &pb.RangeRequest{Key: []byte("k"), Serializable: true}
+		_, err := pb.NewKVClient(conn).Range(ctx, read)
+		return err
+	}
+}
+
+func TestStartupEndsAlthoughTheNodeDoesNotCatchUp(t *testing.T) {
+	const firstElection = firstContactTime + unavailableAfter
+	for _, test := range []struct {
+		why       trouble
+		condition health.Name
+		after     time.Duration
+	}{
+		{troubleLeaderLink, health.Starting, 2 * time.Minute},
+		{troubleLeaderLink, health.Learner, 2 * time.Minute},
+		{troubleLeaderLink, health.NewDisk, 2 * time.Minute},
+		{troubleLeaderLink, health.PeerRefused, 2 * time.Minute},
+		{troubleNoLeader, health.NoLeader, 20 * time.Second},
+		{troubleLeaderLink, health.LeaderUnreachable, 20 * time.Second},
+		{troubleNoLeader, health.NotBootstrapped, firstElection},
+		{troubleNoLeader, health.NotJoined, firstElection},
+		{troubleNoLeader, health.PeerRefused, firstElection},
+		{troubleLeaderLink, health.DiskFull, 0},
+		{troubleLeaderLink, health.DiskNearlyFull, 0},
+		{troubleLeaderLink, health.Diverged, 0},
+		{troubleNoLeader, health.StoppedByRival, 0},
+		{troubleNoLeader, health.Removed, 0},
+	} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			c.nodes[0].condition.Store(test.condition)
+			c.nodes[0].restart(test.why)
+			began := time.Now()
+			patient := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Hour})
+			require.NoError(t, staleReadOn(c.plainClientWith(1, roundRobin, patient))(t.Context()))
+			require.InDelta(t, test.after.Seconds(), time.Since(began).Seconds(),
+				monitorTick.Seconds(), test.condition)
+		})
+	}
+}
+
+func TestStartingNodeKeepsNobodyWaitingIfRedirectionIsOff(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		conn := c.plainClient(1)
+		require.NoError(t, staleReadOn(conn)(c.within(time.Millisecond)))
+		requireFailsAfter(t, base.LeaderWait, rpctypes.ErrGRPCNoLeader, putOn(conn, 0))
+	}, RedirectClients(false))
+}
+
+func TestStartingNodeAnswersCallsThatNeedNoCluster(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		conn := c.proxyClient()
+		ctx := c.within(time.Millisecond)
+		require.NoError(t, staleReadOn(conn)(ctx))
+		_, err := pb.NewMaintenanceClient(conn).Status(ctx, new(pb.StatusRequest))
+		require.NoError(t, err)
+	})
+}
+
+func TestStopEndsTheWaitAtAStartingNode(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		c.plainClient(1) // its connection waits for the handshake
+		stopped := make(chan time.Time)
+		time.AfterFunc(time.Second, func() {
+			c.nodes[0].server.GracefulStop()
+			stopped <- time.Now()
+		})
+		requireFailsAfter(t, time.Second, rpctypes.ErrGRPCStopped, putOn(c.proxyClient(), 0))
+		require.WithinDuration(t, time.Now(), <-stopped, time.Second)
+		require.Zero(t, c.nodes[0].commandCount())
+	})
+}
+
+func TestFloodOfWaitingCallsIsRefusedAndSparesOtherClients(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		const capacity = 100
+		n := c.nodes[0]
+		n.restart(troubleLeaderLink)
+		memory := &n.server.methods[watchPath].server.(*watchServer).node.startup.memory
+		memory.freeBytes = capacity * waitingCallBytes
+
+		flood := putOn(c.proxyClient(), 0)
+		var refused atomic.Int64
+		var calls sync.WaitGroup
+		for range 2 * capacity {
+			calls.Go(func() {
+				if err := flood(t.Context()); err != nil {
+					assert.ErrorIs(t, err, rpctypes.ErrGRPCRequestTooManyRequests)
+					refused.Add(1)
+				}
+			})
+		}
+		synctest.Wait()
+		require.InDelta(t, 3*capacity/2, refused.Load(), 1)
+
+		time.AfterFunc(time.Second, c.heal)
+		require.NoError(t, putOn(c.proxyClient(), 0)(t.Context()))
+		calls.Wait()
+		require.Equal(t, capacity*waitingCallBytes, memory.freeBytes)
+		require.Empty(t, memory.usedBytes)
+	})
+}
+
 func TestPlainClientWaitsWhileTheWholeClusterStarts(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		put := putOn(c.plainClient(3), 0)
 		for _, n := range c.nodes {
 			n.restart(troubleNoLeader)
 		}
-		began := time.Now()
-		require.ErrorIs(t, put(t.Context()), rpctypes.ErrGRPCNoLeader)
-		require.Equal(t, base.LeaderWait, time.Since(began))
-
-		time.AfterFunc(2*time.Second, func() { c.setAll(noTrouble) })
-		require.Zero(t, countFailures(time.Second, 3*time.Second, put))
-	})
-}
-
-func TestStartingNodeStillServesItsOwnStateToAPlainClient(t *testing.T) {
-	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		conn := c.plainClient(1)
-		c.nodes[0].restart(troubleLeaderLink)
-		time.Sleep(untilUnavailable)
-		ctx := c.within(time.Millisecond)
-		read := &pb.RangeRequest{Key: []byte("k"), Serializable: true}
-		_, err := pb.NewKVClient(conn).Range(ctx, read)
-		require.NoError(t, err)
-		_, err = pb.NewMaintenanceClient(conn).Status(ctx, new(pb.StatusRequest))
-		require.NoError(t, err)
-		err = requiringLeader(putOn(conn, 0))(c.within(time.Second))
-		require.ErrorIs(t, err, rpctypes.ErrGRPCNoLeader)
-	})
-}
-
-func TestBusyStartingNodeAnswersANewConnectionAtOnce(t *testing.T) {
-	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		busy := putOn(c.plainClient(3), 0)
-		c.nodes[0].restart(troubleLeaderLink)
-		var load sync.WaitGroup
-		defer load.Wait()
-		load.Go(func() { countFailures(5*time.Second, time.Second, busy) })
-
-		for range 10 {
-			time.Sleep(500 * time.Millisecond)
-			diagnosis := pb.NewMaintenanceClient(c.plainClient(1))
-			_, err := diagnosis.Status(c.within(time.Millisecond), new(pb.StatusRequest))
-			require.NoError(t, err)
-		}
+		time.AfterFunc(10*time.Second, func() { c.setAll(noTrouble) })
+		put := requiringLeader(putOn(c.plainClient(3), 0))
+		require.Zero(t, countFailures(time.Second, 11*time.Second, put))
 	})
 }
 
 func TestStartingNodeDoesNotEndAWatchForGood(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		watch := requiringLeader(watchOn(c.plainClient(1)))
 		c.nodes[0].restart(troubleNoLeader)
+		watch := watchOn(c.proxyClient())
 		require.ErrorIs(t, watch(t.Context()), nodeErrorToGRPC(ErrNotReady))
+		require.ErrorIs(t, requiringLeader(watch)(t.Context()), nodeErrorToGRPC(ErrNotReady))
+	})
+}
+
+func TestStartingNodeLetsRenewalsResumeElsewhere(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		time.Sleep(untilUnavailable)
+		ctx := clientv3.WithRequireLeader(c.within(time.Second))
+		require.Equal(t, nodeErrorToGRPC(ErrNotReady).Error(),
+			firstReply(ctx, c.proxyClient(), keepAlivePath, &pb.LeaseKeepAliveRequest{ID: 1}))
+	})
+}
+
+func TestWatchAndLeaseOfAGoClientResumeAfterTheirOnlyNodeRestarts(t *testing.T) {
+	withEachClient(t, []int{1}, func(t *testing.T, c *troubledCluster, client *clientv3.Client) {
+		events := client.Watch(clientv3.WithRequireLeader(t.Context()), "k",
+			clientv3.WithCreatedNotify())
+		require.True(t, (<-events).Created)
+		renewals, err := client.KeepAlive(t.Context(), 1)
+		require.NoError(t, err)
+		require.NotNil(t, <-renewals)
+
+		c.nodes[0].restart(troubleNoLeader)
+		time.Sleep(2 * base.LeaderWait)
+		c.heal()
+		require.NotNil(t, <-renewals)
+		revision := c.write("k")
+		response := <-events
+		require.NoError(t, response.Err())
+		require.Equal(t, revision, response.Events[len(response.Events)-1].Kv.ModRevision)
 	})
 }
 
 func TestWatchThatRequiresALeaderResumesAtAPeerOfAStartingNode(t *testing.T) {
-	for _, why := range []trouble{troubleNoLeader, troubleLeaderLink} {
-		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-			watch := requiringLeader(watchOn(c.plainClient(3)))
-			c.nodes[0].restart(why)
-			time.Sleep(untilUnavailable)
-			for range 6 {
-				if err := watch(t.Context()); err != nil {
-					require.ErrorIs(t, err, nodeErrorToGRPC(ErrNotReady))
-					require.NoError(t, watch(t.Context()))
-				}
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleNoLeader)
+		watch := requiringLeader(watchOn(c.plainClientWith(3, roundRobin, c.eagerDialer())))
+		time.Sleep(untilUnavailable)
+		for range 6 {
+			if err := watch(t.Context()); err != nil {
+				require.ErrorIs(t, err, nodeErrorToGRPC(ErrNotReady))
+				require.NoError(t, watch(t.Context()))
 			}
-		})
-	}
+		}
+	})
 }

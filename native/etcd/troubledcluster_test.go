@@ -23,6 +23,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
@@ -68,9 +69,12 @@ type troubledNode struct {
 	updated     atomic.Pointer[chan struct{}] // closed when why changes
 	unavailable func() bool
 	hasRenewed  atomic.Bool
-	starting    atomic.Bool // it has not been without trouble since it started
+	starting    atomic.Bool  // it has not been without trouble since it started
+	condition   atomic.Value // a health.Name that it reports, or nil
 	done        chan struct{}
-	listener    *bufconn.Listener
+	options     []grpc.ServerOption
+	server      *Frontend
+	listener    atomic.Pointer[bufconn.Listener]
 }
 
 func (n *troubledNode) trouble() trouble      { return n.why.Load().(trouble) }
@@ -89,6 +93,33 @@ func (n *troubledNode) setTrouble(why trouble) {
 	if last := n.updated.Swap(new(make(chan struct{}))); last != nil {
 		close(*last)
 	}
+}
+
+// serve gives the node a new server, and closes the connections of its previous one.
+func (n *troubledNode) serve() {
+	if n.server != nil {
+		n.server.Stop()
+	}
+	listener := bufconn.Listen(1 << 20)
+	n.listener.Store(listener)
+	n.server = NewFrontend(n, n.options...)
+	n.unavailable = n.server.methods[watchPath].server.(*watchServer).node.unavailable
+	go n.server.Serve(listener)
+}
+
+// restart starts the node anew. It does not catch up until its trouble ends.
+func (n *troubledNode) restart(why trouble) {
+	n.starting.Store(true)
+	n.setTrouble(why)
+	n.serve()
+	synctest.Wait()
+}
+
+func (n *troubledNode) conditions() (set health.Set) {
+	if name, ok := n.condition.Load().(health.Name); ok {
+		set.Add(name.New())
+	}
+	return set
 }
 
 func (n *troubledNode) nextUpdate() <-chan struct{} { return *n.updated.Load() }
@@ -196,24 +227,22 @@ func inTroubledCluster(t *testing.T, test func(t *testing.T, c *troubledCluster)
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // lets the clients' goroutines end
 		for i := range c.nodes {
 			n := &troubledNode{memoryNode: store, writeErr: ErrNoLeader, done: make(chan struct{}),
-				listener: bufconn.Listen(1 << 20)}
+				options: append(opts, Logins{BcryptCost: bcrypt.MinCost})}
 			n.setTrouble(noTrouble)
 			c.nodes[i] = n
-			server := NewFrontend(n, append(opts, Logins{BcryptCost: bcrypt.MinCost})...)
-			n.unavailable = server.methods[watchPath].server.(*watchServer).node.unavailable
-			go server.Serve(n.listener)
-			t.Cleanup(func() { close(n.done); server.Stop() })
+			n.serve()
+			t.Cleanup(func() { close(n.done); n.server.Stop() })
 		}
 		time.Sleep(probeInterval + monitorTick/2)
 		test(t, c)
 	})
 }
 
-func (c *troubledCluster) dialer() grpc.DialOption {
-	return grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-		return c.nodes[address[len(address)-1]-'0'].listener.DialContext(ctx)
-	})
+func (c *troubledCluster) dial(ctx context.Context, address string) (net.Conn, error) {
+	return c.nodes[address[len(address)-1]-'0'].listener.Load().DialContext(ctx)
 }
+
+func (c *troubledCluster) dialer() grpc.DialOption { return grpc.WithContextDialer(c.dial) }
 
 // client returns etcd's Go client for the first nodes. A user makes it log in for every stream.
 // The user root also enables authentication.

@@ -18,6 +18,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/bench/internal/forward"
@@ -83,14 +85,28 @@ func TestWritesWaitForANodeThatCatchesUpWhateverTheirRoute(t *testing.T) {
 		require.True(t, c.output.Scan(), "%s has not sent its puts", name)
 	}
 
-	// The node can be diagnosed meanwhile, also through a proxy.
-	for _, endpoint := range []string{x.Endpoint(lagging), nginx[0]} {
-		run(t, synodPath, "get", "a", "--consistency", "s", "--endpoint", endpoint)
-	}
+	goClient, err := clientv3.New(clientv3.Config{Endpoints: nginx[:1], Logger: zap.NewNop()})
+	require.NoError(t, err)
+	defer goClient.Close()
+	goPut := make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+		defer cancel()
+		_, err := goClient.Put(ctx, "k", "")
+		goPut <- err
+	}()
+
+	// The node can be diagnosed meanwhile, and nginx does not wait for its handshake.
+	run(t, synodPath, "member", "list", "--endpoint", x.Endpoint(lagging))
+	run(t, synodPath, "get", "a", "--consistency", "s", "--endpoint", nginx[0])
+	// This first waits for 7 s, which is also the limit of the puts at a running node.
+	run(t, synodPath, "backup", filepath.Join(x.Dir, "backup"), "--allow-stale",
+		"--endpoint", x.Endpoint(lagging))
 	code, _ := x.request("GET", "http://"+x.HTTP(lagging)+"/healthz", "")
 	require.Equal(t, http.StatusServiceUnavailable, code, "the node has caught up too early")
 
 	link.Set(0, 0)
+	assert.NoError(t, <-goPut, "etcd's Go client behind nginx")
 	for name, c := range clients {
 		assert.NoError(t, c.Wait(), "%s: %s", name, &c.errors)
 	}

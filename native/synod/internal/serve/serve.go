@@ -178,7 +178,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.DurationVar(&f.watchProgressInterval, "watch-progress", 5*time.Second,
 		"`DURATION` between progress notifications on an idle watch that requests them; Kubernetes needs 5s or less")
 	flags.BoolVar(&f.redirectClients, "redirect-clients", true,
-		"send clients to other nodes while this node cannot serve; with =false, their requests wait and fail here, as with etcd")
+		"send clients to other nodes while this node cannot serve, and keep them waiting while it starts; with =false, it accepts their requests, which may fail")
 	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
 		"`FILE` with the secret for connecting to the cluster's witness")
 
