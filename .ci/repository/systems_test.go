@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -49,6 +50,19 @@ func TestEveryPackageTypeChecksOnMacOSAndWindows(t *testing.T) {
 	}
 	checkTypes(t, "darwin", "arm64", forMacOS...)
 	checkTypes(t, "windows", "amd64", packages...)
+}
+
+// A 64-bit x86 processor also runs 32-bit programs, so no emulator is needed.
+func TestCorePassesItsShortTestsOn32Bits(t *testing.T) {
+	testenv.Soak(t)
+	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
+		testenv.Missing(t, "only Linux on amd64 can run the tests for 386")
+	}
+	test := exec.CommandContext(t.Context(), "go", "test", "-short", "./core/...")
+	test.Dir = repoRoot
+	test.Env = append(test.Environ(), "GOARCH=386", "CGO_ENABLED=0", "SYNOD_SOAK=")
+	out, err := test.CombinedOutput()
+	require.NoError(t, err, "%s", out)
 }
 
 func checkTypes(t *testing.T, system, processor string, listArgs ...string) {

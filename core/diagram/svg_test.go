@@ -39,7 +39,7 @@ func drawSVG(s *traceBuilder, opt *Options, svg *SVG) []byte {
 func TestSVGIsWellFormedAndSelfContained(t *testing.T) {
 	forEachSample(t, func(t *testing.T, s *traceBuilder, opt *Options) {
 		for _, svg := range []*SVG{nil, {Title: "T", About: "A", Link: "https://h/#s=1.a&b"},
-			{From: 3, To: 40, Theme: ThemeDark}, {From: 1 << 40, To: -1, Max: -1}} {
+			{From: 3, To: 40, Theme: ThemeDark}, {From: min(1<<40, math.MaxInt), To: -1, Max: -1}} {
 			elements, _ := parseSVG(t, drawSVG(s, opt, svg))
 			for _, e := range elements {
 				require.NotContains(t, []string{"script", "image", "foreignObject"}, e.Name.Local)

@@ -1,6 +1,7 @@
 package explore_test
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"testing"
@@ -68,7 +69,7 @@ func withBallots(s *explore.Scene, numbers int) *explore.Scene {
 }
 
 func searchToEnd(t testing.TB, m explore.Real) (*explore.Search, explore.Result) {
-	s := explore.New(m, explore.Limits{Bytes: 3 << 30})
+	s := explore.New(m, explore.Limits{Bytes: min(3<<30, math.MaxInt)})
 	for !s.Run(10_000) && m.Full() == "" {
 	}
 	require.Empty(t, m.Full())

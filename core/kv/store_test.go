@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -182,7 +183,7 @@ func TestFullStoreRefusesPutsUntilSpaceIsFreed(t *testing.T) {
 
 func TestStoreLimitsHaveDefaultsAndMaximums(t *testing.T) {
 	require.Equal(t, Limits{64, 1024, 1024, 65536, 2 << 30}, New(Limits{}).Limits())
-	huge := Limits{1 << 40, 1 << 40, 1 << 40, 1 << 40, 1 << 40}
+	huge := Limits{math.MaxInt, math.MaxInt, math.MaxInt, math.MaxInt, 1 << 40}
 	require.Equal(t, Limits{1 << 16, 1 << 20, 1 << 20, 1 << 24, 1 << 40}, New(huge).Limits())
 }
 
