@@ -115,17 +115,31 @@ func (d *driver) sendMessage(m *paxos.Message) {
 	d.send(d, packet{to: m.To, message: paxos.AppendMessage(nil, m)})
 }
 
-// supply sends a peer one entry from the log, or a snapshot if the log cannot help.
-func (d *driver) supply(s *paxos.Supply) {
-	var entries []paxos.Entry
+// readBatch returns the first entries of span, as far as the log has them.
+func (d *driver) readBatch(span paxos.Span) (entries []paxos.Entry) {
+	span.Hi = min(span.Hi, span.Lo+paxos.Slot(driverLimits.BatchEntries))
+	latest := map[paxos.Slot]paxos.Entry{}
 	for _, b := range d.log {
-		if rec := d.decode(b); rec.Span.Has(s.Span.Lo) {
-			entries = rec.Entries[s.Span.Lo-rec.Span.Lo:][:1]
+		rec := d.decode(b)
+		for s := max(span.Lo, rec.Span.Lo); s < min(span.Hi, rec.Span.Hi); s++ {
+			latest[s] = rec.Entries[s-rec.Span.Lo]
 		}
 	}
 
+	for s := span.Lo; s < span.Hi; s++ {
+		e, found := latest[s]
+		if !found {
+			break
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// supply sends a peer entries from the log, or a snapshot if the log cannot help.
+func (d *driver) supply(s *paxos.Supply) {
 	var m paxos.Message
-	if d.replica.Supplied(s, entries, &m) {
+	if d.replica.Supplied(s, d.readBatch(s.Span), &m) {
 		d.checker.Sent(d.config.Disk, &m)
 		d.sendMessage(&m)
 		d.suppliedFromLog++

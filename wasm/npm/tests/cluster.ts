@@ -111,6 +111,7 @@ export class Cluster {
   }
 
   snapshot(m: Member): void {
+    this.install(m); // otherwise an older snapshot could replace the stored one
     this.drain(m);
     const checkpoint = m.replica.checkpoint();
     m.disk.snapshot = { founders: FOUNDERS, checkpoint, state: [...m.state] };
