@@ -42,6 +42,7 @@ func TestAdversarialFailureShrinksToAReproducingScenario(t *testing.T) {
 	failure := NewRunner().Run(p, false).Failure
 	require.NotNil(t, failure)
 	require.Equal(t, "invariants", failure.Name)
+	require.NotContains(t, failure.Detail, "node ", "a scenario calls its servers by their names")
 
 	shrunk := Shrink(p, failure, Budget{Runs: 500})
 	require.Less(t, len(shrunk.Plan.Steps), len(p.Steps))
