@@ -16,6 +16,10 @@ These names appear in ~synod status~, in ~/cluster.json~ and in the metric ~syno
 metric lacks those marked with †, which no node reports about itself. A real report adds details,
 and adapts the remedy to the state of the cluster.
 
+[The flight recorder](diagnostics.md#the-flight-recorder) notes when a condition begins and ends,
+unless it is marked with † or ‡. A trace shows those with ‡ as a start, a pause, a time without a
+leader or a change of the voters.
+
 ~synod status~ exits with 1 for any condition but a note. The column "Effects" lists the
 [health checks](../monitoring.md#health-checks) that fail at the reporting node, and these effects:
 
@@ -58,6 +62,8 @@ func TestReferenceListsEveryCondition(t *testing.T) {
 		name, effects := "`"+string(k.Name)+"`", []string{}
 		if k.Scope == health.OfAssessment {
 			name, k.Fails = name+" †", k.Fails&health.Dependable
+		} else if !k.IsRecorded() {
+			name += " ‡"
 		}
 		for _, e := range []struct {
 			checks health.Check

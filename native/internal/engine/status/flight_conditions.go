@@ -1,8 +1,8 @@
 package status
 
 import (
+	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/events"
@@ -42,9 +42,22 @@ func (ev *Events) RecordConditions(all health.Set) {
 }
 
 func hasConditionLike(set health.Set, c health.Condition) bool {
+	identity := identityOf(c)
 	return slices.ContainsFunc(set, func(other health.Condition) bool {
-		return other.Name == c.Name && other.Node == c.Node && other.From == c.From && other.To == c.To
+		return other.Name == c.Name && identityOf(other) == identity
 	})
+}
+
+// identityOf returns the name of a condition, and any node or link that it is about. A node can have
+// one condition for several peers at a time. Both directions of a link count as one.
+func identityOf(c health.Condition) string {
+	switch {
+	case c.From != 0 || c.To != 0:
+		return fmt.Sprintf("%s %d-%d", c.Name, min(c.From, c.To), max(c.From, c.To))
+	case c.Node != 0:
+		return fmt.Sprintf("%s %d", c.Name, c.Node)
+	}
+	return string(c.Name)
 }
 
 // appendStandingState appends lines that repeat the configuration and the health conditions. Each
@@ -70,18 +83,9 @@ func (f *Flight) appendStandingState(lines []byte) []byte {
 }
 
 func (ev *Events) beginConditionLine(c health.Condition, note string) {
-	// A node can have one condition several times, for different peers or links.
-	identity := string(c.Name)
-	switch {
-	case c.From != 0 || c.To != 0:
-		identity += " " + strconv.Itoa(int(c.From)) + ">" + strconv.Itoa(int(c.To))
-	case c.Node != 0:
-		identity += " " + strconv.Itoa(int(c.Node))
-	}
-
 	ev.beginJSONLine(trace.Note)
 	ev.addTextField(`,"note":`, note)
-	ev.addTextField(`,"condition":`, identity)
+	ev.addTextField(`,"condition":`, identityOf(c))
 }
 
 func (ev *Events) addFormatField() { ev.addNumberField(`,"format":`, events.Format) }

@@ -26,7 +26,7 @@ const (
 	Stops = "stops"
 	// Says is followed by a health condition that has just begun. From format 2 on, the field
 	// "condition" of this note and the next two has its name, and then any node or link that it is
-	// about, as in "link_broken 1>3".
+	// about, as in "link_broken 1-3".
 	Says = "says: "
 	// StillSays is followed by a health condition that persists.
 	StillSays = "still says: "
