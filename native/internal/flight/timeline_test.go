@@ -81,10 +81,27 @@ func TestTimeWithoutARecordingIsUnknownButIdleTimeIsNot(t *testing.T) {
 	require.Contains(t, captionsOf(c.timeline(t)), "node 3: not recorded for 20.0 s, from 10:12:20.0 to the end")
 }
 
+func TestIdleLeaderIsNotShownToLeadAfterItsLastMark(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.idle(3 * time.Minute)
+	for node := 1; node <= 3; node++ {
+		c.restart(node)
+	}
+	c.elect(2)
+	c.run(5 * time.Second)
+	require.Subset(t, captionsOf(c.timeline(t)), []string{
+		"cluster: state unknown for 60.0 s, from 10:11:10.0",
+		"node 1: leads for 2 min 10 s, from 10:09:00.1",
+		"node 1: down, from 10:12:10.0",
+	})
+	require.NotContains(t, c.timeline(t).Encode(), "seen to lead")
+}
+
 func TestTimelineHasNamesOfConditionsButNoDetails(t *testing.T) {
 	c := newScriptedCluster()
 	c.isOld[3] = true
-	c.record(2, "note", `,"note":"says: cannot connect to db.example.com:2380","condition":"peer_refused 2>1"`)
+	c.record(2, "note", `,"note":"says: cannot connect to db.example.com:2380","condition":"peer_refused 1-2"`)
 	c.note(3, "says: cannot write /srv/secret")
 	c.report(1, "says", health.AlarmNoSpace)
 	c.run(5 * time.Second)

@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // Time is a number of microseconds.
@@ -51,6 +52,12 @@ type Line struct {
 	Clock          string // the time of day in UTC; empty in a remark about the whole period
 	Text           string
 	BeginsIncident bool
+
+	// Band is the kind of band whose beginning or end the line announces, if any, and Nodes are its
+	// subjects. With these, the simulation compares the account with the timeline.
+	Band     timeline.Kind
+	EndsBand bool
+	Nodes    []uint8
 }
 
 // A History is everything that can be concluded from the recordings of a cluster.
@@ -137,7 +144,7 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	lines := []Line{{At: period.from, Text: h.heading(period, earlier)}}
 	remarks := h.closingRemarks(period, facts)
 	for _, f := range h.shorten(facts, maxLines-len(lines)-len(remarks), period) {
-		lines = append(lines, Line{f.at, clock(f.at), f.sentence(clock), f.beginsIncident})
+		lines = append(lines, f.line(clock))
 	}
 	for _, text := range remarks {
 		lines = append(lines, Line{At: period.to, Text: text})

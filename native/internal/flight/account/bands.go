@@ -132,53 +132,49 @@ func (h *History) unknownBands(id uint8, period span, known spans) (all []Band) 
 
 // stateBands returns the times in which a node leads, is down, is paused or is not recorded.
 func (h *History) stateBands(id uint8, period span) (all []Band) {
-	var covered, absent spans
+	var covered spans
+	var inactive []span // it is absent, or may have died
 	if n := h.node(id); n != nil {
 		covered = n.covered
-		absent = n.absent
+		inactive = slices.Clone(n.absent)
+		for _, p := range n.processes {
+			inactive = append(inactive, span{p.endsAt + 1, p.endsBy})
+		}
 		all = n.absenceBands()
 	}
-	unknown := h.unknownBands(id, period, covered)
-	all = append(all, unknown...)
 
 	var unrecorded spans
-	for _, b := range unknown {
-		gap := b.span()
-		if gap.to == period.to {
-			gap.to = forever
+	for _, b := range h.unknownBands(id, period, covered) {
+		all = append(all, b)
+		if b.To == period.to {
+			b.To = forever
 		}
-		unrecorded = append(unrecorded, gap)
-	}
-	var leading []span
-	for _, t := range h.terms {
-		if t.leader() == id {
-			leading = append(leading, span{h.electionTime(t), t.to}.without(absent)...)
-		}
+		unrecorded = append(unrecorded, b.span())
 	}
 
-	for _, s := range unite(leading) {
+	for _, s := range h.leadingSpans(id, unite(inactive)) {
 		for _, part := range s.without(unrecorded) {
 			all = append(all, newBand(id, timeline.Leading, part))
 		}
 		for _, gap := range unrecorded.overlapping(s) {
-			// A term can outlast the recording because nothing shows its end, which is no evidence.
-			if part := s.clip(gap).clip(period); h.isSeenByPeers(id, part) {
-				b := newBand(id, timeline.Leading, part)
-				b.IsHearsay = true
-				all = append(all, b)
-			}
+			b := newBand(id, timeline.Leading, s.clip(gap))
+			b.IsHearsay = true
+			all = append(all, b)
 		}
 	}
 	return all
 }
 
-// isSeenByPeers reports whether any other recording covers a part of a span.
-func (h *History) isSeenByPeers(id uint8, s span) bool {
-	return slices.ContainsFunc(h.nodes, func(n *node) bool {
-		return n.Node != id && slices.ContainsFunc(n.covered.overlapping(s), func(covered span) bool {
-			return len(covered.clip(s).without(n.absent)) > 0
-		})
-	})
+// leadingSpans returns the terms of a node, without the times in which it is inactive.
+func (h *History) leadingSpans(id uint8, inactive spans) spans {
+	var leading []span
+	for _, t := range h.terms {
+		// A stale message shows that there was a term, but not when.
+		if t.leader() == id && !t.isStale {
+			leading = append(leading, span{h.electionTime(t), t.to}.without(inactive)...)
+		}
+	}
+	return unite(leading)
 }
 
 func (n *node) absenceBands() (all []Band) {
@@ -186,12 +182,15 @@ func (n *node) absenceBands() (all []Band) {
 		all = append(all, newBand(n.Node, timeline.Paused, pause))
 	}
 	for _, p := range n.processes {
-		// This band is empty if the process may have run until the next one started. It still marks a
-		// death.
+		// This is empty if the process may have run until the next one started. It still marks a death.
 		absence := span{p.endsBy, max(p.endsBy, p.returnsAt)}
 		switch {
 		case p.ending == frozen:
 			all = append(all, newBand(n.Node, timeline.Paused, absence))
+		case p.ending == superseded:
+			b := newBand(n.Node, timeline.Down, span{p.returnsAt, p.returnsAt})
+			b.MayBeLonger = true
+			all = append(all, b)
 		case p.isKnownToEnd():
 			b := newBand(n.Node, timeline.Down, absence)
 			b.MayBeLonger = p.endsAt < p.endsBy

@@ -38,7 +38,7 @@ type episode struct {
 	// mayLastUntil is the latest possible end. It is after the span only if the end is unrecorded.
 	mayLastUntil Time
 
-	lastText string // with its details and its remedy
+	lastLine conditionLine
 }
 
 // severity takes a condition without a name for critical, because nothing shows that it is not.
@@ -99,7 +99,7 @@ func (n *node) episodesOf(p *process) (all []*episode) {
 
 		// An older release writes another line whenever a detail changes. It writes the very same line
 		// again only if the condition had ended.
-		isRepetition := e != nil && line.prefix == events.Says && line.text == e.lastText && e.to < event.At
+		isRepetition := e != nil && line.prefix == events.Says && line.text == e.lastLine.text && e.to < event.At
 		if isRepetition {
 			finish(e, endUnrecorded, event.At)
 		}
@@ -109,13 +109,18 @@ func (n *node) episodesOf(p *process) (all []*episode) {
 			all = append(all, e)
 		}
 		e.to = max(e.to, event.At)
-		e.lastText = line.text
+		e.lastLine = line
 	}
 
 	for _, e := range open {
+		// An older release shows that a condition lasts only by repeating it in a fetched recording.
+		isRepeatedAtEnd := e.lastLine.prefix == events.StillSays && p.last-e.to <= p.patience
 		switch {
-		case !p.recordsAllConditions && p.last-e.to > p.patience:
+		case !p.recordsAllConditions && !isRepeatedAtEnd:
 			finish(e, endUnrecorded, p.endsAt)
+		case p.ending == superseded:
+			e.to = max(e.to, p.last)
+			finish(e, endUnrecorded, p.returnsAt)
 		case p.isKnownToEnd():
 			e.to = max(e.to, p.endsAt)
 			finish(e, endsWithProcess, e.to)

@@ -10,13 +10,14 @@ import (
 type ending uint8
 
 const (
-	// unknownEnding is that of a process that still runs, or that outlived its recording.
+	// unknownEnding is that of a process that still runs, or that may have outlived its recording.
 	unknownEnding ending = iota
 	stopped              // it has recorded its shutdown
 	witnessed            // its recording ends, and a peer stopped hearing it at that time
 	unwitnessed          // its recording ends, and the next process has started
 	endedOrCopied        // its recording ends, and nothing shows what came next
 	frozen               // it has fallen silent and records nothing, but still holds its directory
+	superseded           // it has outlived its recording, but another process has started since
 )
 
 const (
@@ -64,6 +65,10 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	p.endsAt = h.lastSignOfLife(n, p, back)
 	hasOutlivedRecording := p.endsAt > latest+maxUnwritten || (p.lastSend == nil && back < next)
 	if hasOutlivedRecording {
+		if next != forever {
+			p.ending = superseded
+			p.returnsAt = next
+		}
 		return
 	}
 
@@ -109,6 +114,11 @@ func (h *History) isHeardToTheEnd(p *process) bool {
 // isKnownToEnd reports whether a process has certainly stopped or died.
 func (p *process) isKnownToEnd() bool {
 	return p.ending == stopped || p.ending == witnessed || p.ending == unwitnessed
+}
+
+// hasKnownLastMoment reports whether nothing shows that a process has run after its endsAt.
+func (p *process) hasKnownLastMoment() bool {
+	return p.ending != unknownEnding && p.ending != superseded
 }
 
 // latestEnd returns the time by which a process would have recorded another event.

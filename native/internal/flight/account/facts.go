@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // simultaneous is the time within which equal facts about several nodes share a line.
@@ -55,6 +56,36 @@ type fact struct {
 	isFault        bool // it is the onset of a fault, or a change, rather than a consequence
 	isCritical     bool // it is a critical condition, or an error that has stopped a node
 	beginsIncident bool
+	endsPause      bool
+}
+
+// bandsByTopic holds the kind of band that a fact announces. A return is the end of a silence, unless
+// it ends a pause.
+var bandsByTopic = map[topic]timeline.Kind{
+	returns:        timeline.Unheard,
+	shutdowns:      timeline.Down,
+	deaths:         timeline.Down,
+	pauses:         timeline.Paused,
+	disappearances: timeline.Unheard,
+	cuts:           timeline.Unheard,
+	quorumLosses:   timeline.NoQuorum,
+	slowPeriods:    timeline.Slow,
+}
+
+func (f *fact) line(clock clockFormat) Line {
+	band := bandsByTopic[f.topic]
+	if f.endsPause {
+		band = timeline.Paused
+	}
+	return Line{
+		At:             f.at,
+		Clock:          clock(f.at),
+		Text:           f.sentence(clock),
+		BeginsIncident: f.beginsIncident,
+		Band:           band,
+		EndsBand:       f.topic == returns,
+		Nodes:          f.nodes,
+	}
 }
 
 func (f *fact) sentence(clock clockFormat) string {
@@ -220,6 +251,10 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 	case unwitnessed:
 		how := " without a shutdown, as in a crash or a power cut" + when
 		f = end(deaths, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
+	case superseded:
+		// The peers have heard the node later, but perhaps a process whose recording is lost.
+		how := " without a shutdown, as in a crash or a power cut. It happened between this time and the next start"
+		f = h.fault(p.last, deaths, n.Node, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
 	case endedOrCopied:
 		how := " without a shutdown. That means a crash or a power cut, unless the files are copies" + when
 		f = end(lastLines, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
@@ -242,8 +277,10 @@ func (h *History) pauseFacts(n *node) (all []*fact) {
 
 		// After a pause that nobody has noticed, there is nothing to return from.
 		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
-			all = append(all, h.comeback(pause.to, returns, n.Node,
-				"{nodes} continues without a restart", "{nodes} continue without a restart"))
+			end := h.comeback(pause.to, returns, n.Node,
+				"{nodes} continues without a restart", "{nodes} continue without a restart")
+			end.endsPause = true
+			all = append(all, end)
 		}
 	}
 	return all

@@ -139,7 +139,7 @@ func (h *History) beginsWhenFirstSeen(t *term) bool {
 // died by then, and must have won before that.
 func (h *History) electionTime(t *term) Time {
 	if n := h.node(t.leader()); n != nil {
-		if p := n.processAt(t.from); p != nil && p.ending != unknownEnding && t.from < p.returnsAt {
+		if p := n.processAt(t.from); p != nil && p.hasKnownLastMoment() && t.from < p.returnsAt {
 			return min(t.from, p.endsAt)
 		}
 	}

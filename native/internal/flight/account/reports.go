@@ -126,7 +126,7 @@ func (h *History) extentOf(r *report) string {
 		if total.text() != "" {
 			text += ", for " + total.text() + " in all"
 		}
-	case total.text() != "":
+	case total.text() != "" && total.length() >= minEpisode:
 		text = " for " + total.text()
 	}
 
