@@ -6,15 +6,14 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
-// This file reads the sentences of an account as a person would, and compares each with the ground
-// truth. It shares no code with package account. A sentence that it cannot read is a failure, so a
-// new kind of sentence needs a new rule here.
+// This file reads the clauses of an account that say more than a band of the timeline does, such as
+// how a process ended, and compares them with the ground truth. It shares no code with package
+// account. For a new kind of fact, check a band (accountbands.go) rather than add a pattern here.
 
 // A claim is a line of an account, or one of its clauses. In its text, N stands for a list of nodes,
 // D for a duration and T for a time of day.
@@ -103,8 +102,6 @@ func forEach(holds func(claim, *processLife) bool) func(claim) bool {
 	}
 }
 
-func claimsNothing(claim) bool { return true }
-
 // claimRules is applied in order, and each rule removes the clauses that it has matched.
 var claimRules = []claimRule{
 	rule(`^the trace covers [^.]*\.( at its beginning,)?`, claim.coversPeriod),
@@ -126,24 +123,8 @@ var claimRules = []claimRule{
 		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`+
 		`(\. it happened (at this time or later|between this time and (T|the next start)))?`,
 		forEach(claim.endsUnseen)),
-	rule(`N records? nothing for D, as if paused`, forEach(claim.isPaused)),
-	rule(`N falls? silent and records? nothing more, as if paused`, forEach(claim.staysPaused)),
-	rule(`N continues? without a restart`, forEach(claim.continues)),
-	rule(`N (still )?reports? q`, claimsNothing), // checkLine checks the quotation
-
-	rule(`N falls? silent(, as seen from N)?`, claim.fallsSilent),
-	rule(`N (is|are) already silent(, as seen from N)?`, claim.wasSilent),
-	rule(`N (is|are) heard again`, claim.isHeardAgain),
-	rule(`N keeps? running, but (is|are) cut off from N`, claim.isCutOff),
-	rule(`N is cut off from N`, claim.isCutOff),
-	rule(`N hears? nothing from N(,? which keeps? running)?`, claim.hearsNothing),
-	rule(`N (is|are) in contact with N again`, claim.isInContact),
-	rule(`N hears? N again`, claim.hearsAgain),
 	rule(`and follows? N`, claim.follows),
 
-	rule(`the cluster is calm: the recordings show no fault`, claim.isCalm),
-	rule(`^(at the end of the trace|until then), `, claimsNothing),
-	rule(`the leader has kept working throughout`, claim.hasKeptLeader),
 	rule(`N hands over, and N leads`, claim.handsOver),
 	rule(`N became the leader at this time or earlier`, claim.wasElected),
 	rule(`^N leads( again)?`, claim.isElected),
@@ -151,9 +132,7 @@ var claimRules = []claimRule{
 	rule(`after (at least |up to |between D and )?D without a working leader`, claim.hadNoLeader),
 	rule(`there has been no working leader for (at least |up to )?D`, claim.hadNoLeader),
 	rule(`there is no working leader`, claim.hasNoLeader),
-	rule(`the recordings show no working leader`, claimsNothing),
-	rule(`the cluster has no quorum (for (at least |up to )?D|from here to the end of the trace)`,
-		claim.hasNoQuorum),
+	rule(`the recordings show no working leader`, claim.showsNoLeader),
 	rule(`N (is|are) (down|silent)`, claim.wasSilent),
 
 	rule(`N (becomes a voter|gets its vote back, on a new disk|is removed from the voters)`,
@@ -182,10 +161,6 @@ func (v *accountView) checkLine(line account.Line) string {
 			}
 			copy(unread[match[0]:match[1]], strings.Repeat(" ", match[1]-match[0]))
 		}
-	}
-
-	if strings.ContainsFunc(strings.ReplaceAll(string(unread), " and ", ""), unicode.IsLetter) {
-		return "no rule reads “" + strings.TrimSpace(string(unread)) + "”"
 	}
 	return ""
 }

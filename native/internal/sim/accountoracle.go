@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // An accountView is what an operator has at hand after a run: the flight files on the current disks
@@ -27,6 +28,7 @@ type accountView struct {
 	slack time.Duration
 
 	lines []account.Line // all of them, without any shortening
+	bands []account.Band
 }
 
 // checkAccounts checks the accounts of the run that several operators would get.
@@ -129,6 +131,7 @@ func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	}
 	history, clocks := v.reconstruct()
 	v.lines = history.Account(0, math.MaxInt32)
+	v.bands = history.Bands(0)
 
 	// The account says that it cannot compare these clocks, so nothing can be expected of its times.
 	for _, id := range clocks.Uncompared {
@@ -150,8 +153,19 @@ func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	if problem := v.checkShortened(history.Account(0, account.MaxLines)); problem != "" {
 		return problem
 	}
+	if _, err := timeline.Parse(history.Timeline(since).Encode()); err != nil {
+		return err.Error()
+	}
+
+	var bands []band
+	for _, b := range v.bands {
+		bands = append(bands, v.newBand(b, history.End()))
+	}
+	if problem := v.checkBands(bands); problem != "" {
+		return problem
+	}
 	if isComplete {
-		return v.checkNothingIsMissing()
+		return v.checkNothingIsMissing(bands)
 	}
 	return ""
 }
@@ -164,6 +178,7 @@ func (v *accountView) timeOf(at events.Time) time.Duration {
 var (
 	electionPattern = regexp.MustCompile(`(?i)^(?:node \d+ hands over, and )?node \d+ (?:leads|became the leader)`)
 	countedPattern  = regexp.MustCompile(`only counts .*?(\d+) elections?\b`)
+	foldedPattern   = regexp.MustCompile(`elects a leader (\d+) times`)
 )
 
 // checkShortened checks that the short account lists or counts every election of the long one.
@@ -173,6 +188,11 @@ func (v *accountView) checkShortened(short []account.Line) string {
 	}
 	count := func(lines []account.Line) (elections int) {
 		for _, line := range lines {
+			// A folded line counts all elections, including one that is listed too.
+			if folded := foldedPattern.FindStringSubmatch(line.Text); folded != nil {
+				elections, _ = strconv.Atoi(folded[1])
+				break
+			}
 			if counted := countedPattern.FindStringSubmatch(line.Text); counted != nil {
 				n, _ := strconv.Atoi(counted[1])
 				elections += n
@@ -184,41 +204,6 @@ func (v *accountView) checkShortened(short []account.Line) string {
 	}
 	if count(short) != count(v.lines) {
 		return fmt.Sprintf("the short account has %d of %d elections", count(short), count(v.lines))
-	}
-	return ""
-}
-
-// checkNothingIsMissing checks that the account names each new leader, and each long pause.
-func (v *accountView) checkNothingIsMissing() string {
-	hasLine := func(during interval, id paxos.NodeID, words string) bool {
-		return slices.ContainsFunc(v.lines, func(line account.Line) bool {
-			c := v.newClaim(line)
-			return during.overlaps(v.around(c.at)) && strings.Contains(line.Text, words) &&
-				slices.Contains(slices.Concat(c.nodes...), id)
-		})
-	}
-
-	var previous *reign
-	for _, r := range v.reigns {
-		if (previous != nil && r.ballot < previous.ballot) || v.mayLookLate(r) {
-			continue // it has won too late to matter
-		}
-		isChange := previous != nil && previous.life.id != r.life.id
-		if isChange && v.leavesEvidence(r) && v.leavesEvidence(previous) &&
-			!hasLine(r.interval, r.life.id, " leads") && !hasLine(r.interval, r.life.id, " became") {
-			return fmt.Sprintf("the account omits that node %d leads from %v on", r.life.id, r.from)
-		}
-		previous = r
-	}
-
-	for _, l := range v.lives {
-		for _, pause := range l.pauses {
-			isWritten := v.isRecorded(l) && !l.lostEvents && min(l.to, v.world.now)-pause.to > time.Second
-			isLong := pause.to-pause.from > 1100*time.Millisecond && pause.from > l.recordedFrom
-			if isLong && isWritten && !hasLine(pause, l.id, "as if paused") {
-				return fmt.Sprintf("the account omits the pause of node %d at %v", l.id, pause.from)
-			}
-		}
 	}
 	return ""
 }
@@ -263,6 +248,10 @@ func (v *accountView) describe(problem string) string {
 	fmt.Fprintf(&b, "%s\nThe account of nodes %v is:", problem, v.nodes)
 	for _, line := range v.lines {
 		fmt.Fprintf(&b, "\n%10.3f %s", v.timeOf(line.At).Seconds(), line.Text)
+	}
+
+	for _, band := range v.bands {
+		fmt.Fprintf(&b, "\n  %v", v.newBand(band, 0))
 	}
 
 	fmt.Fprintf(&b, "\nA time may be wrong by %v. The processes and the leaders were:", v.slack)

@@ -63,18 +63,6 @@ func (c claim) isSilent(receiver, sender paxos.NodeID) bool {
 	return false
 }
 
-// isRunning reports whether a node has a process that runs at about the time of a claim, and for a
-// while after it.
-func (c claim) isRunning(id paxos.NodeID) bool {
-	later := c.at + sharedLineTime
-	return c.anyLife(id, func(l *processLife) bool {
-		isFrozen := slices.ContainsFunc(l.pauses, func(p interval) bool {
-			return p.from < c.at+c.slack/2 && p.to > later+c.slack
-		})
-		return l.from <= c.at+c.slack && l.to >= later-c.slack/2 && !isFrozen
-	})
-}
-
 func (c claim) allPairs(holds func(a, b paxos.NodeID) bool) bool {
 	return all(c.nodes[0], func(a paxos.NodeID) bool {
 		return all(c.nodes[1], func(b paxos.NodeID) bool { return holds(a, b) })
@@ -192,25 +180,6 @@ func (c claim) endsUnseen(l *processLife) bool {
 		(l.to != foreverDuration && l.isPausedDuring(interval{c.at, latest.at}))
 }
 
-// isPaused allows for pauses that follow each other too closely for a heartbeat.
-func (c claim) isPaused(l *processLife) bool {
-	// A single node records only every half second.
-	c.slack += 500 * time.Millisecond
-	begins := slices.ContainsFunc(l.pauses, func(p interval) bool { return c.isNow(p.from) })
-	c.at += c.durations[0]
-	return begins && c.continues(l)
-}
-
-func (c claim) staysPaused(l *processLife) bool {
-	return slices.ContainsFunc(l.pauses, func(p interval) bool {
-		return c.isNow(p.from) && p.to > c.world.now-time.Second
-	})
-}
-
-func (c claim) continues(l *processLife) bool {
-	return slices.ContainsFunc(l.pauses, func(p interval) bool { return c.isNow(p.to) && p.to < l.to })
-}
-
 func (c claim) haveSaid(message string) bool {
 	// The recording has escapes for quotation marks and line breaks, so compare only the beginning.
 	message, _, _ = strings.Cut(message, `"`)
@@ -219,12 +188,6 @@ func (c claim) haveSaid(message string) bool {
 		return c.anyLife(id, func(l *processLife) bool {
 			return l.overlaps(c.around(c.at)) && bytes.Contains(l.flightEvents, []byte(message))
 		})
-	})
-}
-
-func (c claim) fallsSilent() bool {
-	return all(c.nodes[0], func(id paxos.NodeID) bool {
-		return c.everHeard(0, id, c.around(c.at)) && c.isSilent(0, id)
 	})
 }
 
@@ -237,36 +200,6 @@ func (c claim) wasSilent() bool {
 		})
 		return !isActive || c.isSilent(0, id)
 	})
-}
-
-// isHeardAgain allows for a busy receiver, which may leave the first messages out of its sample.
-func (c claim) isHeardAgain() bool {
-	earlier := c
-	earlier.at -= time.Second
-	return all(c.nodes[0], func(id paxos.NodeID) bool {
-		return c.everHeard(0, id, c.around(c.at)) && (c.isSilent(0, id) || earlier.isSilent(0, id))
-	})
-}
-
-func (c claim) isCutOff() bool {
-	isRunning := all(c.nodes[0], c.isRunning) || !strings.Contains(c.text, "running")
-	return isRunning && c.allPairs(func(a, b paxos.NodeID) bool {
-		return c.isSilent(a, b) && c.isSilent(b, a)
-	})
-}
-
-func (c claim) hearsNothing() bool {
-	isRunning := all(c.nodes[1], c.isRunning) || !strings.Contains(c.text, "running")
-	// A shared line or the heading can be dated late in a silence, just before its receiver ends.
-	isListening := func(id paxos.NodeID) bool {
-		recently := interval{c.at - c.slack, c.at}
-		return c.isRunning(id) || c.anyLife(id, func(l *processLife) bool {
-			isFrozen := func(p interval) bool { return p.from < recently.from && p.to > recently.to }
-			return l.overlaps(recently) && !slices.ContainsFunc(l.pauses, isFrozen)
-		})
-	}
-	return isRunning && all(c.nodes[0], isListening) && c.allPairs(c.isSilent) &&
-		!slices.ContainsFunc(c.nodes[1], c.hasShutDown)
 }
 
 // hasShutDown reports whether a node is down at the time of a claim, and has recorded its shutdown.
@@ -284,55 +217,12 @@ func (c claim) hasShutDown(id paxos.NodeID) bool {
 		last.to+c.longestDelay(now) < c.at+heartbeatTime
 }
 
-// recently returns the time in which the links of one line can have healed.
-func (c claim) recently() interval {
-	return interval{c.at - 3*time.Second - c.slack, c.around(c.at).to}
-}
-
-func (c claim) isInContact() bool {
-	return c.allPairs(func(a, b paxos.NodeID) bool {
-		return c.everHeard(a, b, c.recently()) || c.everHeard(b, a, c.recently())
-	})
-}
-
-func (c claim) hearsAgain() bool {
-	return c.allPairs(func(a, b paxos.NodeID) bool { return c.everHeard(a, b, c.recently()) })
-}
-
 func (c claim) follows() bool {
 	leader := c.nodes[0][0]
 	return c.leadsDuring(leader, c.around(c.at)) && all(c.subject, func(id paxos.NodeID) bool {
 		return c.anyLife(id, func(l *processLife) bool {
 			return l.overlaps(c.around(c.at)) && l.followsDuring(leader, interval{c.at, l.to})
 		})
-	})
-}
-
-// isCalm checks that no recorded process has died or was paused for long, and that one node has led
-// all the time that the view can see.
-func (c claim) isCalm() bool {
-	for _, l := range c.lives {
-		isLong := func(p interval) bool {
-			isRecorded := l.recordedFrom < p.from && p.to < min(l.to, c.at)-time.Second
-			return p.to-p.from > 1100*time.Millisecond && isRecorded
-		}
-		if c.isRecorded(l) && (l.to < c.at-c.slack || slices.ContainsFunc(l.pauses, isLong)) {
-			return false
-		}
-	}
-
-	seen := slices.DeleteFunc(slices.Clone(c.reigns), func(r *reign) bool {
-		return !c.leavesEvidence(r)
-	})
-	return all(seen, func(r *reign) bool { return r.life.id == seen[0].life.id })
-}
-
-// hasKeptLeader checks that one reign lasts from the first incident to the end.
-func (c claim) hasKeptLeader() bool {
-	first := slices.IndexFunc(c.lines, func(line account.Line) bool { return line.BeginsIncident })
-	from := c.timeOf(c.lines[first].At)
-	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
-		return r.from <= from+c.slack && r.to >= c.at-c.slack-c.longestDelay(c.around(c.at))
 	})
 }
 
@@ -410,12 +300,11 @@ func (c claim) hasNoLeader() bool {
 	return !goesOn || !c.madeProgressWithin(interval{c.at - c.slack/2, c.at - c.slack/4})
 }
 
-func (c claim) hasNoQuorum() bool {
-	outage := interval{c.at, c.timeOf(c.lines[len(c.lines)-1].At)}
-	if len(c.durations) > 0 {
-		outage.to = c.at + c.durations[0]
-	}
-	return c.isOutage(outage)
+// showsNoLeader checks that no recorded leader has reached a quorum until the end.
+func (c claim) showsNoLeader() bool {
+	return !c.hasEvidentLeader(c.at-c.slack-sampleStep) || slices.ContainsFunc(c.reigns, func(r *reign) bool {
+		return c.isNow(r.to)
+	})
 }
 
 // anyChange reports whether a process has learned of a change of the configuration at the time of

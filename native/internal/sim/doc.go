@@ -40,8 +40,9 @@
 // A fourth (oldvotes.go) checks that no election revives a write that timed out before all nodes
 // last ran together.
 //
-// A fifth (accountoracle.go) reads the account that `synod trace` would give of the run, also with
-// skewed clocks and missing recordings. No sentence may be false, and no new leader may be missing.
+// A fifth (accountoracle.go) reads the timeline and the account that `synod trace` would give of the
+// run, also with skewed clocks and missing recordings. No band may be false. With all recordings,
+// both must show each new leader, and each death, long pause and long cut that has left evidence.
 //
 // # Overload
 //

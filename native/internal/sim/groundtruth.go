@@ -24,7 +24,8 @@ type groundTruth struct {
 	// no client is served while the leader does not hear it.
 	chosenAt []time.Duration
 
-	slowMessages []interval // from the sending to the arrival of each message that a fault has delayed
+	slowMessages    []interval // from the sending to the arrival of each message that a fault has delayed
+	slowMachineJobs []interval // the jobs of state machines that took more than a moment
 }
 
 // An interval is a span of virtual time.
@@ -53,14 +54,16 @@ type processLife struct {
 	// arrivedAt holds the times of the Paxos messages from each peer. heardAt omits those that the
 	// node has not passed to its replica, as during its start.
 	arrivedAt, heardAt [paxos.MaxNodes][]time.Duration
+	beatsTo            [paxos.MaxNodes][]time.Duration // when it sent a heartbeat to each peer
 
 	configs []learnedConfig
 	leaders []followedLeader
 	reign   *reign // nil unless it leads
 
-	flightEvents []byte        // as written by its end
-	flightInputs []byte        // only in an idle run
-	recordedFrom time.Duration // the time of the first of them
+	flightEvents  []byte        // as written by its end
+	flightInputs  []byte        // only in an idle run
+	recordedFrom  time.Duration // the time of the first of them
+	recordedUntil time.Duration // the time of the last
 }
 
 // A reign is the time in which a replica has the role of the leader, with one ballot.
@@ -135,6 +138,7 @@ func (l *processLife) takeRecording(p *Process) {
 		l.flightInputs = recording.Inputs
 	}
 	l.recordedFrom = l.from
+	l.recordedUntil = timeOfLastLine(l.flightEvents)
 
 	firstLine, _, _ := bytes.Cut(l.flightEvents, []byte("\n"))
 	var first struct {
@@ -154,6 +158,15 @@ func (l *processLife) takeRecording(p *Process) {
 	}
 }
 
+func timeOfLastLine(lines []byte) time.Duration {
+	lines = bytes.TrimSuffix(lines, []byte("\n"))
+	var last struct{ At int64 }
+	if json.Unmarshal(lines[bytes.LastIndexByte(lines, '\n')+1:], &last) != nil {
+		return 0
+	}
+	return time.UnixMicro(last.At).Sub(simulationStartTime)
+}
+
 func (g *groundTruth) notePause(p *Process, lasts time.Duration) {
 	if g != nil {
 		p.life.pauses = append(p.life.pauses, interval{p.world.now, p.world.now + lasts})
@@ -164,6 +177,13 @@ func (g *groundTruth) notePause(p *Process, lasts time.Duration) {
 func (g *groundTruth) noteDiskStall(p *Process, until time.Duration) {
 	if g != nil && p.life != nil {
 		p.life.stalledUntil = max(p.life.stalledUntil, until)
+	}
+}
+
+// noteMachineJob notes how long a job of a state machine will take.
+func (g *groundTruth) noteMachineJob(p *Process, takes time.Duration) {
+	if g != nil && takes > time.Millisecond {
+		g.slowMachineJobs = append(g.slowMachineJobs, interval{p.world.now, p.world.now + takes})
 	}
 }
 
@@ -212,7 +232,12 @@ func (g *groundTruth) noteOutput(p *Process, r *paxos.Replica, out *paxos.Output
 		life.reign = nil
 	}
 	for i := range out.Send {
-		if m := &out.Send[i]; m.Kind == paxos.Beat && m.Round&campaignNowFlag != 0 {
+		m := &out.Send[i]
+		if m.Kind != paxos.Beat {
+			continue
+		}
+		life.beatsTo[m.To] = append(life.beatsTo[m.To], now)
+		if m.Round&campaignNowFlag != 0 {
 			g.noteHandOver(life, m, now)
 		}
 	}

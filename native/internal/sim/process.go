@@ -114,6 +114,7 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	case base.MachineJob:
 		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyLatency
 		p.pendingApplyLatency = 0
+		w.truth.noteMachineJob(p, delay)
 	}
 	// Simulate a goroutine that the scheduler delays.
 	if !w.Plan.noSchedulerJitter && w.Chance(200) {

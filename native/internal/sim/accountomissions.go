@@ -1,0 +1,176 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/timeline"
+)
+
+// This file checks that the timeline and the account of all recordings both show each new leader,
+// each death, each long pause and each long cut.
+
+// longPause is the length from which a pause must be shown.
+const longPause = 1100 * time.Millisecond
+
+// A requiredFault is a fault that the recordings can show.
+type requiredFault struct {
+	interval
+	kind     timeline.Kind
+	id, peer paxos.NodeID // the peer is the node that does not hear it, or 0
+}
+
+func (v *accountView) checkNothingIsMissing(bands []band) string {
+	for _, f := range slices.Concat(v.requiredLeaders(), v.requiredFaults()) {
+		if !slices.ContainsFunc(bands, f.isShownBy) {
+			return fmt.Sprintf("the timeline omits that node %d is %s %v", f.id, f.kind, f.interval)
+		}
+		if !slices.ContainsFunc(v.lines, func(line account.Line) bool { return v.isSaidBy(f, line) }) {
+			return fmt.Sprintf("the account omits that node %d is %s %v", f.id, f.kind, f.interval)
+		}
+	}
+	return ""
+}
+
+func (f requiredFault) isShownBy(b band) bool {
+	hasPeer := f.peer == 0 || slices.Contains(b.Peers, uint8(f.peer))
+	return b.Kind == f.kind && b.id == f.id && hasPeer &&
+		f.overlaps(interval{b.from - b.slack, b.to + b.slack + sharedLineTime})
+}
+
+func (v *accountView) isSaidBy(f requiredFault, line account.Line) bool {
+	at := v.timeOf(line.At)
+	names := func(id paxos.NodeID) bool { return slices.Contains(line.Nodes, uint8(id)) }
+	switch f.kind {
+	case timeline.Leading:
+		// The leader's number also appears in a hand-over, so the words decide.
+		isElection := strings.Contains(line.Text, " leads") || strings.Contains(line.Text, " became")
+		return isElection && names(f.id) && f.overlaps(v.around(at))
+	case timeline.Unheard:
+		// A line names either end of a link, and is dated by the beginning of the whole silence.
+		return line.Band == f.kind && !line.EndsBand && (names(f.id) || names(f.peer)) && at <= f.to
+	}
+	return line.Band == f.kind && !line.EndsBand && names(f.id) && f.overlaps(v.around(at))
+}
+
+func (v *accountView) requiredLeaders() (required []requiredFault) {
+	var previous *reign
+	for _, r := range v.reigns {
+		if (previous != nil && r.ballot < previous.ballot) || v.mayLookLate(r) {
+			continue // it has won too late to matter
+		}
+		isChange := previous != nil && previous.life.id != r.life.id
+		if isChange && v.leavesEvidence(r) && v.leavesEvidence(previous) {
+			required = append(required, requiredFault{r.interval, timeline.Leading, r.life.id, 0})
+		}
+		previous = r
+	}
+	return required
+}
+
+func (v *accountView) requiredFaults() (required []requiredFault) {
+	for _, l := range v.lives {
+		if !v.isRecorded(l) {
+			continue
+		}
+
+		// The recording of an idle or frozen process ends long before the process does.
+		if v.isDeathEvident(l) {
+			until := l.to
+			if next := v.nextRecordedLife(l); next != nil {
+				until = next.from
+			}
+			required = append(required, requiredFault{interval{l.recordedUntil, until}, timeline.Down, l.id, 0})
+		}
+
+		for _, pause := range l.pauses {
+			isWritten := !l.lostEvents && min(l.to, v.world.now)-pause.to > time.Second
+			if isWritten && pause.to-pause.from > longPause && pause.from > l.recordedFrom {
+				required = append(required, requiredFault{pause, timeline.Paused, l.id, 0})
+			}
+		}
+
+		for _, sender := range v.lives {
+			for _, cut := range v.longCuts(sender, l) {
+				required = append(required, requiredFault{cut, timeline.Unheard, sender.id, l.id})
+			}
+		}
+	}
+	return required
+}
+
+func (v *accountView) nextRecordedLife(l *processLife) *processLife {
+	for _, next := range v.lives {
+		if next != l && next.id == l.id && next.from >= l.to && v.isRecorded(next) {
+			return next
+		}
+	}
+	return nil
+}
+
+// isDeathEvident reports whether a recorded process has ended, and the recordings can tell that from
+// a copy of its files. That takes its own shutdown, its next start, or a peer that has missed it.
+func (v *accountView) isDeathEvident(l *processLife) bool {
+	switch {
+	case l.to == foreverDuration:
+		return false
+	case l.hasRecordedStop():
+		return true
+	case l.lostEvents:
+		return false // the node looks as if it had outlived its recording
+	case v.nextRecordedLife(l) != nil:
+		return true
+	}
+
+	runsAgain := v.anyLife(l.id, func(next *processLife) bool { return next != l && next.from >= l.to })
+	watch := interval{l.to - time.Second, l.to + time.Second}
+	return !runsAgain && !l.isPausedDuring(watch) && slices.ContainsFunc(v.lives, func(peer *processLife) bool {
+		isListening := v.written(peer).from < watch.from && v.written(peer).to > watch.to &&
+			!peer.isPausedDuring(watch) && peer.stalledUntil == 0
+		return isListening && v.longestDelay(watch) == 0 && peer.hearsSteadily(l.id, interval{watch.from, l.to - sampleStep})
+	})
+}
+
+// longCuts returns the times in which a sender keeps sending heartbeats to a receiver, and none of
+// them arrives for two and a half election timeouts. Both must have been undisturbed for a while.
+func (v *accountView) longCuts(sender, receiver *processLife) (cuts []interval) {
+	length := max(5*v.world.Plan.Election/2, 2*time.Second)
+	arrivals := receiver.heardAt[sender.id]
+	for i, last := range arrivals {
+		cut := interval{last, last + length}
+		if i+1 < len(arrivals) && arrivals[i+1] <= cut.to {
+			continue
+		}
+
+		watch := interval{cut.from - reconnectTime - v.slack, cut.to + v.slack}
+		keepsSending := cut.holdsThroughout(func(at time.Duration) bool {
+			return interval{at, at + sampleStep}.containsAny(sender.beatsTo[receiver.id])
+		})
+		if keepsSending && v.isUndisturbedVoter(sender, watch) && v.isUndisturbedVoter(receiver, watch) {
+			cuts = append(cuts, cut)
+		}
+	}
+	return cuts
+}
+
+// isUndisturbedVoter reports whether a process is recorded during an interval, is never paused in it,
+// and has a vote that no other process knows to be lost.
+func (v *accountView) isUndisturbedVoter(l *processLife, during interval) bool {
+	hasPredecessor := v.anyLife(l.id, func(other *processLife) bool { return other.from < l.from })
+	if !hasPredecessor {
+		during.from = max(during.from, l.from) // it has no links to restore
+	}
+
+	losesVote := slices.ContainsFunc(v.lives, func(other *processLife) bool {
+		return slices.ContainsFunc(other.configs, func(learned learnedConfig) bool {
+			return learned.at <= during.to && !learned.Members.Voters().Has(l.id)
+		})
+	})
+	written := v.written(l)
+	return written.from <= during.from && during.to <= written.to && during.to <= l.recordedUntil &&
+		!l.isPausedDuring(during) && !losesVote
+}
