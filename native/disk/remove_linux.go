@@ -45,14 +45,14 @@ func (f *osFS) remove(path string) error {
 		defer f.bytesBeingFreed.Add(-size)
 		f.gradualDeleteMu.Lock()
 		defer f.gradualDeleteMu.Unlock()
-		truncateGradually(file, size)
+		truncateGradually(file, size, f.dir)
 	}()
 	return nil
 }
 
 // truncateGradually gradually frees the blocks of an unlinked file, and closes it. If a step fails,
 // closing the file frees the rest.
-func truncateGradually(file *os.File, size int64) {
+func truncateGradually(file *os.File, size int64, dir string) {
 	defer file.Close()
 	if !fileHasNoOtherUsers(file) {
 		return
@@ -60,13 +60,24 @@ func truncateGradually(file *os.File, size int64) {
 
 	for size -= truncateStepBytes; size > 0; size -= truncateStepBytes {
 		began := time.Now()
-		// Sync after each step. Otherwise the file system's journal would collect the steps, and
-		// the log's next sync would wait for all of them.
-		if file.Truncate(size) != nil || syncData(file) != nil {
+		// Commit each step. Otherwise the file system's journal would collect the steps, and the
+		// log's next sync would wait for all of them.
+		if file.Truncate(size) != nil || commitJournal(dir) != nil {
 			return
 		}
 		time.Sleep(time.Since(began)) // leave the disk to the log half of the time
 	}
+}
+
+// commitJournal makes the file system of a directory commit its journal. Syncing the unlinked file
+// would do that too, but a power cut could then leave ext4 with fast_commit unmountable.
+func commitJournal(dir string) error {
+	// XFS, and ext4 on older kernels, skip the commit unless the directory itself has changed.
+	touch := func() error { return unix.UtimesNano(dir, nil) }
+	if err := retryInterrupted(touch); err != nil {
+		return err
+	}
+	return syncPath(dir)
 }
 
 // fileHasNoOtherUsers reports whether no other process can read the file. A backup may have a hard
