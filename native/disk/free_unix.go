@@ -4,7 +4,6 @@ package disk
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"syscall"
 )
@@ -13,29 +12,31 @@ func statfs(dir string, s *syscall.Statfs_t) error {
 	return retryInterrupted(func() error { return syscall.Statfs(dir, s) })
 }
 
-// Free returns how many more bytes this process can write to the file system. It returns an error
-// if the file system does not report a usable number.
+// Free returns the space that df shows as available, which is the same for every user. It returns
+// an error if the file system does not report a usable number.
 func (f *osFS) Free() (int64, error) {
 	var s syscall.Statfs_t
 	if err := statfs(f.dir, &s); err != nil {
 		return 0, err
 	}
-	return freeBytesFromBlockCounts(uint64(s.Blocks), uint64(s.Bfree), uint64(s.Bavail),
-		int64(s.Bsize), os.Geteuid() == 0)
+	return availableBytes(&s)
+}
+
+func availableBytes(s *syscall.Statfs_t) (int64, error) {
+	return freeBytesFromBlockCounts(uint64(s.Blocks), uint64(s.Bfree), int64(s.Bavail),
+		countedBlockBytes(s))
 }
 
 // freeBytesFromBlockCounts converts a file system's block counts to free bytes, and rejects
 // implausible counts. An unlimited tmpfs and some virtual file systems report no blocks at all, and
 // others report more free blocks than total blocks.
-func freeBytesFromBlockCounts(all, free, available uint64,
-	blockSize int64, root bool) (int64, error) {
+func freeBytesFromBlockCounts(all, free uint64, available, blockSize int64) (int64, error) {
 	if all == 0 || free > all || blockSize <= 0 {
 		return 0, errors.ErrUnsupported
 	}
 
-	if !root { // free blocks beyond the available ones are reserved for root
-		free = min(available, free)
-	}
+	// On FreeBSD, the count is negative while root uses the reserved blocks.
+	free = min(uint64(max(available, 0)), free)
 	if free > uint64(1<<62/blockSize) {
 		return 0, errors.ErrUnsupported
 	}
@@ -53,9 +54,13 @@ func diskSize(dir string) int64 {
 		}
 		dir = parent
 	}
+	return totalBytes(&s)
+}
 
-	if s.Bsize <= 0 || uint64(s.Blocks) > uint64(1<<62)/uint64(s.Bsize) {
+func totalBytes(s *syscall.Statfs_t) int64 {
+	blockSize := countedBlockBytes(s)
+	if blockSize <= 0 || uint64(s.Blocks) > uint64(1<<62/blockSize) {
 		return 0
 	}
-	return int64(s.Blocks) * int64(s.Bsize)
+	return int64(s.Blocks) * blockSize
 }

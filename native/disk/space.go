@@ -28,12 +28,27 @@ func wrapDiskFull(err error) error {
 	return fmt.Errorf("%w: %w", ErrNoRoom, err)
 }
 
-// Free returns the free space on the disk in bytes. known is false if the file system does not
-// report it.
+// Free returns the free space on the disk in bytes, as df shows it. known is false if the file
+// system does not report it.
 func (l *Log) Free() (bytes int64, known bool) { return freeBytes(l.fs) }
 
 // Free returns the free space on the disk, like [Log.Free].
 func (s *Snapshots) Free() (bytes int64, known bool) { return freeBytes(s.fs) }
+
+// RootReserve returns how many bytes this process can probably write beyond [Log.Free]. That is 0
+// unless it runs as root on ext4. Never plan to fill this space. It only shows that a write which
+// would free space is worth trying.
+func (l *Log) RootReserve() int64 { return rootReserveOf(l.fs) }
+
+// RootReserve is like [Log.RootReserve].
+func (s *Snapshots) RootReserve() int64 { return rootReserveOf(s.fs) }
+
+func rootReserveOf(dir FS) int64 {
+	if d, ok := unguarded(dir).(interface{ rootReserve() int64 }); ok {
+		return d.rootReserve()
+	}
+	return 0
+}
 
 // Begun returns how many bytes of the snapshot in progress have been written.
 func (s *Snapshots) Begun() int64 { return s.writtenBytes.Load() }
@@ -77,8 +92,8 @@ func (l *Log) Taken() (bytes int64) {
 
 // KeepFree reserves space for the next snapshot: the log will not create a segment that would leave
 // less than the given number of bytes free. Bytes already written of a snapshot in progress count
-// as free. KeepFree has no effect if the file system does not report its free space. Any goroutine
-// may call it.
+// as free, and so does [Log.RootReserve]. KeepFree has no effect if the file system does not report
+// its free space. Any goroutine may call it.
 func (l *Log) KeepFree(bytes int64) { l.minFreeBytes.Store(bytes) }
 
 // HasSpare reports whether a released segment's file is available for reuse as the next segment.
@@ -105,6 +120,7 @@ func (l *Log) createSegmentFile() (File, error) {
 	floor := max(l.minFreeBytes.Load()-l.snapshotBytesWritten.Load(), 0)
 	need := l.opt.SegmentBytes + floor
 	free, known := l.Free()
+	free += l.RootReserve()
 	tooFew := known && free < need
 
 	var f File

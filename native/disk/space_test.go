@@ -133,21 +133,19 @@ func TestBatchIsWrittenLaterIfTheDiskIsFull(t *testing.T) {
 
 func TestFreeSpaceIsUnknownIfStatfsIsImplausible(t *testing.T) {
 	for _, c := range []struct {
-		all, free, available uint64
-		size                 int64
-		root                 bool
-		want                 int64
+		all, free             uint64
+		available, size, want int64
 	}{
-		{100, 50, 40, 4096, false, 40 * 4096},
-		{100, 50, 40, 4096, true, 50 * 4096},
-		{100, 0, 0, 4096, true, 0},
-		{0, 0, 0, 4096, true, -1},
-		{100, 101, 1, 4096, true, -1},
-		{100, 50, 50, 0, true, -1},
-		{math.MaxUint64, math.MaxUint64, 1, 4096, true, -1},
-		{100, 50, math.MaxUint64, 4096, false, 50 * 4096}, // available is negative, as on FreeBSD
+		{100, 50, 40, 4096, 40 * 4096},
+		{100, 5, 0, 4096, 0},
+		{100, 5, -3, 4096, 0}, // as on FreeBSD
+		{100, 50, 60, 4096, 50 * 4096},
+		{0, 0, 0, 4096, -1},
+		{100, 101, 1, 4096, -1},
+		{100, 50, 50, 0, -1},
+		{math.MaxUint64, math.MaxUint64, math.MaxInt64, 4096, -1},
 	} {
-		got, err := freeBytesFromBlockCounts(c.all, c.free, c.available, c.size, c.root)
+		got, err := freeBytesFromBlockCounts(c.all, c.free, c.available, c.size)
 		if c.want < 0 {
 			require.Error(t, err, "%+v", c)
 			continue

@@ -155,7 +155,7 @@ func (sv *Salvage) runRecoveryStep() error {
 		// The files that earlier repairs have set aside must not take the space for the snapshot.
 		log := sv.node.Storage.Log
 		free, known := log.Free()
-		lowOnSpace := known && free < log.Taken()
+		lowOnSpace := known && free+log.RootReserve() < log.Taken()
 		if lowOnSpace || sv.snapshotRetryAt != 0 {
 			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
 		}

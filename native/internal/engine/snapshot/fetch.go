@@ -182,7 +182,8 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 
 	// Check the free space first, because filling the disk would harm other programs. The check is
 	// cheap, so it is retried without backoff, and the node catches up soon after space is freed.
-	if free, known := f.files.dir.Free(); known && free <= p.fileSize {
+	free, known := f.files.dir.Free()
+	if known && free+f.files.dir.RootReserve() <= p.fileSize {
 		if !f.lacksSpace {
 			f.files.cfg.Logger.Error("cannot store a peer's snapshot", "from", p.from,
 				"err", disk.ErrNoRoom, "bytes", p.fileSize)

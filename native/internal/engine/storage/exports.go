@@ -260,7 +260,8 @@ func (s *spaceReservingWriter) Write(b []byte) (int, error) {
 	s.bytesUntilCheck -= int64(len(b))
 	if s.bytesUntilCheck < 0 {
 		step := s.reservedBytes / 16
-		if free, known := s.log.Free(); known && free < s.reservedBytes+step+int64(len(b)) {
+		free, known := s.log.Free()
+		if known && free+s.log.RootReserve() < s.reservedBytes+step+int64(len(b)) {
 			return 0, disk.ErrNoRoom
 		}
 		s.bytesUntilCheck = step

@@ -60,6 +60,7 @@ type Space struct {
 type diskSpaceSample struct {
 	valid                bool
 	freeBytes            int64
+	rootReserveBytes     int64 // see disk.Log.RootReserve
 	capacityBytes        int64 // the free space plus the node's files, or Plenty
 	partialSnapshotBytes int64 // the size of the snapshot that is being written
 	hasSpareSegment      bool
@@ -239,6 +240,7 @@ func (sp *Space) measureFreeDiskSpace() {
 
 	m := diskSpaceSample{partialSnapshotBytes: files.Written(), hasSpareSegment: log.HasSpare()}
 	free, known := log.Free()
+	m.rootReserveBytes = log.RootReserve()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.
 	m.valid = files.Written() == m.partialSnapshotBytes
 	m.freeBytes = free
@@ -292,7 +294,10 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 	}
 	sp.needsEarlyCleanup.Store(s.Journal.diskFull || sp.belowReserve.Load() ||
 		next < sp.nextSnapshotBytes+segment)
-	s.Log.KeepFree(s.Snapshots.bytesToReserve(free, sp.nextSnapshotBytes))
+
+	// The budget leaves out root's reserve. But a node whose files already reach into it can only
+	// get out again by logging deletions and writing a snapshot there.
+	s.Log.KeepFree(s.Snapshots.bytesToReserve(free+m.rootReserveBytes, sp.nextSnapshotBytes))
 	return nil
 }
 
