@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/audit"
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine"
+	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -44,9 +45,13 @@ type (
 // Open starts a node: it replays the log and begins to dial the peers. The caller must serve
 // [Node.Peers] at the node's peer address. Open fails with a configuration error, a *MismatchError,
 // a *LevelError, a *disk.LockedError, a *disk.CorruptError, or an error from the operating system.
+// It also refuses a directory in which [Restore] was interrupted.
 func Open(c Config) (*Node, error) {
 	cfg, err := c.withDefaults()
 	if err != nil {
+		return nil, err
+	}
+	if err := backup.PrepareStore(*cfg); err != nil {
 		return nil, err
 	}
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
@@ -24,13 +25,13 @@ func NewBuilder() *kv.Builder {
 //
 // Restore uses Dir, Cluster, Node and Limits from c, and the settings for how files are written.
 // Peers may be nil; otherwise it is saved as the addresses of the nodes that will join. The
-// directory must not contain a log. If Restore fails or ctx is canceled, empty the directory before
-// you try again. A node never serves a part of s from it.
+// directory must not contain a log. If Restore fails or is interrupted, call it again. Until then,
+// Open refuses a directory in which it has left a part of s.
 func Restore(ctx context.Context, c Config, s *kv.Store) error {
 	files := map[string][]byte{datafile.Restored: nil}
 	if len(c.Peers) > 0 {
 		files[datafile.Addresses] = peer.AddressesOf(c.Peers)
 	}
 	snapshot := storeSnapshotWriter{s.Clone(), func(int64) {}}
-	return storage.Create(ctx, c.engineConfig(), storage.RestoredSlot, snapshot, files)
+	return backup.RestoreStore(ctx, c.engineConfig(), storage.RestoredSlot, snapshot, files)
 }

@@ -11,10 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/backup"
 )
 
 // foreignStore returns a store that looks as if it came from another cluster.
@@ -61,6 +63,53 @@ func TestRestoredClusterKeepsItsStateAndGrows(t *testing.T) {
 	c.start(1, 2)
 	c.leader()
 	require.Equal(t, got.KVs, do(t, c.nodes[1], get("a")).KVs)
+}
+
+// markAsRestoring puts the marker of an unfinished restore into the directory of node 1.
+func (c *cluster) markAsRestoring() (marker string) {
+	marker = filepath.Join(c.dir(1), datafile.Restoring)
+	testenv.WriteFile(c.t, marker, nil)
+	return marker
+}
+
+func TestInterruptedRestoreIsRefusedUntilItIsRepeated(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	own := filepath.Join(c.dir(1), "notes")
+	testenv.WriteFile(t, own, nil)
+	require.NoError(t, Restore(t.Context(), c.config(1), foreignStore(t)))
+	require.NoFileExists(t, filepath.Join(c.dir(1), datafile.Restoring))
+
+	c.markAsRestoring()
+	require.NoError(t, os.Remove(c.snapshotFiles(1)[0]))
+	_, err := Open(c.config(1))
+	require.ErrorIs(t, err, backup.ErrInterrupted)
+	require.NoError(t, Restore(t.Context(), c.config(1), foreignStore(t)))
+
+	// If only the removal of the marker is missing, the restore may be repeated, but need not be.
+	c.markAsRestoring()
+	require.NoError(t, Restore(t.Context(), c.config(1), foreignStore(t)))
+	marker := c.markAsRestoring()
+	c.start(1)
+	require.EqualValues(t, 1, c.execute(1, get("a")).Count)
+	require.NoFileExists(t, marker)
+	require.FileExists(t, own)
+}
+
+// Release 0.11 ignores the marker, so it may have stored data beside it.
+func TestRestoreDoesNotOverwriteAMarkedDirectoryThatANodeHasUsed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.execute(1, put("only", "copy"))
+	c.stop(1)
+	marker := c.markAsRestoring()
+
+	err := Restore(t.Context(), c.config(1), foreignStore(t))
+	require.ErrorAs(t, err, new(*MismatchError))
+	c.start(1)
+	require.EqualValues(t, 1, c.execute(1, get("only")).Count)
+	require.NoFileExists(t, marker)
 }
 
 func TestOpenFailsIfTheRestoredSnapshotIsMissing(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 // formatSniffBytes is how many bytes of a file are needed to detect its format.
@@ -74,7 +76,7 @@ func Unpack(file *os.File, dirs ...string) (*os.File, func(), error) {
 
 	var temporary *os.File
 	for _, dir := range append(dirs, "") {
-		if temporary, err = os.CreateTemp(dir, "synod-unpacked-"); err == nil {
+		if temporary, err = os.CreateTemp(dir, datafile.UnpackedPrefix); err == nil {
 			break
 		}
 	}

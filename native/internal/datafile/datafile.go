@@ -32,8 +32,8 @@
 //   - QUOTA (native/node/quota.go): The quota includes the overhead of keys and versions.
 //   - RESTORED (storage/restored.go): The cluster that `synod restore` created has not reached its
 //     initial feature level yet.
-//   - RESTORING (backup/restoredir.go), survivor-… (backup/copy.go): No node has started since
-//     package rsm restored the directory.
+//   - RESTORING (backup/restoredir.go), survivor-… (backup/copy.go): A restore is unfinished, or
+//     no node has started since package rsm restored the directory.
 package datafile
 
 import (
@@ -92,6 +92,8 @@ const (
 	// ForeignPrefix marks a file that belongs to another disk or cluster. Unlike a damaged file, it
 	// is kept even when space is short, because it may be somebody's only copy.
 	ForeignPrefix = "foreign-"
+	// UnpackedPrefix marks the copy of a gzipped backup, which a restore unlinks at once.
+	UnpackedPrefix = "synod-unpacked-"
 	// UnfinishedSuffix marks the next version of a small file, until a rename completes it.
 	UnfinishedSuffix = ".new"
 )
@@ -114,8 +116,10 @@ func IsData(name string) bool {
 }
 
 // MayBeInEmptyDir reports whether a directory that has such a file still counts as empty. A restore
-// that fails to lock a directory leaves Lock behind.
-func MayBeInEmptyDir(name string) bool { return name == Lock || name == LostAndFound }
+// that ends before it has marked the directory may leave these behind.
+func MayBeInEmptyDir(name string) bool {
+	return name == Lock || name == LostAndFound || strings.HasPrefix(name, UnpackedPrefix)
+}
 
 // An Answer is the result of HoldsData. A step that cannot be undone requires No.
 type Answer int

@@ -49,7 +49,7 @@ const (
 	// Overwriting is an empty file that exists while the data of a machine on disk is being
 	// replaced with a snapshot.
 	Overwriting = "OVERWRITING"
-	// Restoring marks a restored directory of package rsm until a node first opens it. It is
-	// empty, unless a recovery has copied all of a survivor and stored its plan there.
+	// Restoring marks a directory during a restore, and for package rsm until a node first opens
+	// it. It is empty, unless a recovery has copied all of a survivor and stored its plan there.
 	Restoring = "RESTORING"
 )

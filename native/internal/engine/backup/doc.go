@@ -1,6 +1,6 @@
 // Package backup writes backups of a group of package rsm, and founds a new group from a backup or
 // from one surviving data directory. Only [Finish] needs the user's machine, so the synod command
-// can do everything else.
+// can do everything else. [RestoreStore] restores the key-value store in the same way.
 //
 // # The new group
 //

@@ -37,21 +37,44 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 // CheckFinished returns an error if dir is the directory of a group that has not been founded yet.
 // Its files would otherwise look damaged.
 func CheckFinished(dir string) error {
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+	if !isDirectory(dir) {
 		return nil // the caller reports that, and openRestoreTarget must not create the directory
 	}
 	t, err := openRestoreTarget(&base.Config{Dir: dir})
 	if err != nil {
 		return err
 	}
-	switch s, err := t.detectRestoreStage(); s {
-	case stageRestoreInterrupted:
-		return fmt.Errorf("data directory %s: %w", dir, ErrInterrupted)
-	case stageSurvivorCopied:
+	switch s, err := t.detectRestoreStage(); {
+	case err != nil:
+		return err
+	case s == stageRestoreInterrupted:
+		return interruptedError(dir)
+	case s == stageSurvivorCopied:
 		return fmt.Errorf(
 			"data directory %s holds the copy of a survivor: start your program there to complete the recovery",
 			dir)
-	default:
-		return err
 	}
+	return nil
+}
+
+// MayRepeatRestore reports whether dir is known to hold nothing but an unfinished restore.
+func MayRepeatRestore(dir string) bool {
+	if !isDirectory(dir) {
+		return false
+	}
+	t, err := openRestoreTarget(&base.Config{Dir: dir})
+	if err != nil {
+		return false
+	}
+	s, err := t.detectRestoreStage()
+	return err == nil && s.mayStartOver()
+}
+
+func interruptedError(dir string) error {
+	return fmt.Errorf("data directory %s: %w", dir, ErrInterrupted)
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
 }

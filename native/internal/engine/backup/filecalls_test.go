@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -80,33 +79,13 @@ func TestRestoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
 	}
 }
 
-// The key-value store calls storage.Create without the marker of this package.
-func TestCreatedDirectoryIsNeverPartialWhicheverCallFails(t *testing.T) {
-	file := backupOf(t, populatedDisk(t, newTextMachine), new(textMachine))
+func TestStoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
+	work := storeRestorer(t)
 	failEachCall(t, func(t *testing.T, fails callFault, _ bool) {
-		r, err := NewReader(bytes.NewReader(file))
-		require.NoError(t, err)
-		state, err := io.ReadAll(r)
-		require.NoError(t, err)
-		remains, err := runFailing(newDisk(), fails, func(to disk.FS) error {
-			return storage.Create(t.Context(), config(to), SlotGap, bytes.NewReader(state),
-				map[string][]byte{datafile.Restored: nil})
-		})
+		remains, err := runFailing(newDisk(), fails, work)
 		require.NotErrorAs(t, err, new(*disk.CorruptError))
 		for _, d := range remains {
-			c, m := config(d.Mount()), new(textMachine)
-			require.NoError(t, c.Fill())
-			begun := len(d.Stored("DISK")) > 0 // otherwise it counts as an empty directory
-			n, refusal := engine.Open(&c, plain.New(m))
-			if refusal != nil {
-				require.Error(t, err)
-				continue
-			}
-			n.Run()
-			require.NoError(t, n.Close())
-			if begun || err == nil {
-				require.Equal(t, "ab", m.state)
-			}
+			requireWholeOrRepeatable(t, d, work, err == nil)
 		}
 	})
 }

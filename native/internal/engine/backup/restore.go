@@ -26,7 +26,7 @@ func Restore(ctx context.Context, c base.Config, r *Reader) error {
 	if err != nil {
 		return err
 	}
-	return populateRestoreTarget(&c, func(t restoreTarget) error {
+	return populateRestoreTarget(&c, checkSafeToOverwrite, func(t restoreTarget) error {
 		return t.bootstrap(ctx, c, last, bufio.NewReader(state))
 	})
 }
@@ -81,12 +81,7 @@ func (t restoreTarget) configForCopiedSurvivor(c *base.Config) base.Config {
 // that c describes is the only voter.
 func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 	p := recoveryPlan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot(), Chosen: s.Chosen}
-	return populateRestoreTarget(&c, func(t restoreTarget) error {
-		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
-		// would start with an empty state.
-		if err := t.writeFile(datafile.Manifest, []byte("see "+datafile.Restoring+"\n")); err != nil {
-			return err
-		}
+	return populateRestoreTarget(&c, checkSafeToOverwrite, func(t restoreTarget) error {
 		if err := copyDirectory(ctx, s.files, copiedSurvivorFS{t}, c.Logger); err != nil {
 			return err
 		}
@@ -115,7 +110,7 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 	})
 }
 
-// ErrInterrupted reports a directory that Restore or Recover has not completed.
+// ErrInterrupted reports a directory that a restore has not completed.
 var ErrInterrupted = errors.New("a restore into it was interrupted: repeat the restore")
 
 // Finish must be called before a node opens its data directory. If Recover made the directory,
@@ -141,6 +136,8 @@ func Finish(c base.Config, user plain.UserMachine) error {
 		return failure
 	case s == stageRestoreInterrupted:
 		err = ErrInterrupted
+	case s == stageStoreWritten:
+		return nil // the engine refuses the directory of a key-value store
 	case s == stageSurvivorCopied:
 		err = t.bootstrapFromSurvivor(c, plain.New(user))
 	case s == stageBootstrapped:
@@ -195,6 +192,9 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 			err)
 	}
 
+	if err := t.writeFile(datafile.Manifest, []byte(placeholderManifest)); err != nil {
+		return err
+	}
 	if err := t.removeMatchingFiles(logFilePattern); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"regexp"
 	"slices"
 
@@ -32,7 +33,8 @@ var ErrFilesRemain = errors.New(
 var (
 	snapshotFilePattern = regexp.MustCompile(`^snap-\d+$`)
 	logFilePattern      = regexp.MustCompile(
-		`^(DISK|PROBATION|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?$`)
+		`^(DISK\.new|(ADDRESSES|PROBATION|RESTORED|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?)$`)
+	unpackedFilePattern = regexp.MustCompile(`^` + datafile.UnpackedPrefix)
 	survivorFilePattern = regexp.MustCompile(`^` + datafile.SurvivorPrefix)
 )
 
@@ -56,48 +58,89 @@ type restoreStage int
 const (
 	stageEmptyDir           restoreStage = iota // it is empty
 	stageRestoreInterrupted                     // a restore has begun, and can only start over
+	stageStoreWritten                           // a key-value store is complete, but still marked
 	stageSurvivorCopied                         // it awaits the state machine
 	stageBootstrapped                           // no node has opened the new group yet
+	stageUsedDespiteMarker                      // a release that ignores the marker has run there
 	stageOccupiedDir                            // it has files, but no marker
 )
+
+// placeholderManifest stands in for the manifest until the log exists. It is invalid, so it keeps
+// out the releases that ignore the marker, which would start with an empty state. Those are 0.3,
+// and for the key-value store all releases up to 0.11.
+const placeholderManifest = "see " + datafile.Restoring + "\n"
+
+// hasPlaceholder reports whether the manifest is the placeholder, or an interrupted write of it.
+func (t restoreTarget) hasPlaceholder() (bool, error) {
+	text, err := t.ReadFile(datafile.Manifest)
+	if disk.Missing(err) {
+		return false, nil
+	}
+	// A power cut can leave any bytes in the file, but no real manifest is this short.
+	return err == nil && len(text) <= len(placeholderManifest), err
+}
 
 func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 	names, err := t.List()
 	names = slices.DeleteFunc(names, datafile.MayBeInEmptyDir)
-	switch {
-	case len(names) == 0:
+	if len(names) == 0 {
 		return stageEmptyDir, err
-	case !slices.Contains(names, datafile.Restoring):
+	}
+
+	// The placeholder is written before the marker, and removed after it.
+	if len(names) == 1 && names[0] == datafile.Manifest {
+		if found, readErr := t.hasPlaceholder(); found || readErr != nil {
+			return stageRestoreInterrupted, errors.Join(err, readErr)
+		}
+	}
+	if !slices.Contains(names, datafile.Restoring) {
 		return stageOccupiedDir, err
-	case slices.ContainsFunc(names, snapshotFilePattern.MatchString):
-		return stageBootstrapped, err
 	}
+
 	plan, readErr := t.ReadFile(datafile.Restoring)
-	if len(plan) == 0 {
-		return stageRestoreInterrupted, errors.Join(err, readErr)
+	err = errors.Join(err, readErr)
+	hasSnapshot := slices.ContainsFunc(names, snapshotFilePattern.MatchString)
+	switch {
+	case len(plan) == 0 && slices.ContainsFunc(names, isWrittenOnlyByNodes):
+		return stageUsedDespiteMarker, err
+	case hasSnapshot && slices.Contains(names, datafile.Restored):
+		return stageStoreWritten, err
+	case hasSnapshot:
+		return stageBootstrapped, err
+	case len(plan) == 0:
+		return stageRestoreInterrupted, err
 	}
-	return stageSurvivorCopied, errors.Join(err, readErr)
+	return stageSurvivorCopied, err
 }
 
+// isWrittenOnlyByNodes reports whether a file shows that a node has started in its directory.
+func isWrittenOnlyByNodes(name string) bool {
+	return name == datafile.Writers || name == datafile.Quota || name == datafile.Term
+}
+
+// mayStartOver reports whether the directory is known to hold nothing but an unfinished restore.
+func (s restoreStage) mayStartOver() bool { return s <= stageStoreWritten }
+
 // checkSafeToOverwrite returns an error if starting over in the directory could destroy data.
-func (t restoreTarget) checkSafeToOverwrite(dir string) error {
+func checkSafeToOverwrite(t restoreTarget, dir string) error {
 	s, err := t.detectRestoreStage()
-	if err == nil && s > stageRestoreInterrupted {
+	if err == nil && !s.mayStartOver() {
 		return fmt.Errorf("data directory %s: %w", dir, ErrNotEmpty)
 	}
 	return err
 }
 
 // populateRestoreTarget locks and marks the directory of c, and calls write. If that fails, it
-// empties the directory again.
-func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) error {
+// empties the directory again. The function check decides whether the directory may be used.
+func populateRestoreTarget(c *base.Config, check func(t restoreTarget, dir string) error,
+	write func(restoreTarget) error) error {
 	t, err := openRestoreTarget(c)
 	if err != nil {
 		return err
 	}
 
 	// Check before locking as well as after, because locking writes a file.
-	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
+	if err := check(t, c.Dir); err != nil {
 		return err
 	}
 	lock, err := t.FS.Lock()
@@ -105,36 +148,86 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 		return err
 	}
 	defer lock.Close()
-	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
+	if err := check(t, c.Dir); err != nil {
 		return err
 	}
 
-	if err = t.removeMatchingFiles(logFilePattern, survivorFilePattern); err == nil {
-		err = t.writeFile(datafile.Restoring, nil)
-	}
-	if err == nil {
+	if err = t.startOver(); err == nil {
 		err = write(t)
 	}
 	if err == nil {
 		return nil
 	}
 
-	if failure := t.removeMatchingFiles(snapshotFilePattern, logFilePattern, survivorFilePattern,
-		regexpForFileName(datafile.Restoring), regexpForFileName(datafile.Lock)); failure != nil {
+	if failure := t.removeRestore(); failure != nil {
 		return errors.Join(err, failure, ErrFilesRemain)
 	}
 	return err
 }
 
+// startOver leaves only the placeholder and the marker in the directory. At no point does any
+// release find a directory there that looks new.
+func (t restoreTarget) startOver() error {
+	// A snapshot goes first, because it makes the directory count as complete.
+	names, err := t.List()
+	if err == nil && slices.ContainsFunc(names, snapshotFilePattern.MatchString) {
+		err = t.removeMatchingFiles(snapshotFilePattern)
+	}
+	if err != nil {
+		return err
+	}
+
+	if err := t.writeFile(datafile.Manifest, []byte(placeholderManifest)); err != nil {
+		return err
+	}
+	if err := t.writeFile(datafile.Restoring, nil); err != nil {
+		return err
+	}
+	return t.removeMatchingFiles(logFilePattern, survivorFilePattern, unpackedFilePattern)
+}
+
+// removeRestore removes the files of a failed restore.
+func (t restoreTarget) removeRestore() error {
+	if err := t.removeMatchingFiles(snapshotFilePattern, logFilePattern,
+		survivorFilePattern); err != nil {
+		return err
+	}
+
+	// Without the marker, a real manifest would pass for that of a node, so it must go first.
+	last := []string{datafile.Restoring, datafile.Manifest}
+	if found, _ := t.hasPlaceholder(); !found {
+		slices.Reverse(last)
+	}
+	return t.removeMatchingFiles(regexpForFileName(last[0]), regexpForFileName(last[1]),
+		regexpForFileName(datafile.Lock))
+}
+
 // bootstrap creates the new group from a state that includes the slots up to last.
 func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
-	c.Files = t
 	c.Join = false
-	if err := storage.Create(ctx, c, last+SlotGap, state, nil); err != nil {
+	return t.createLog(ctx, c, last+SlotGap, state, nil)
+}
+
+// createLog calls storage.Create, whose manifest replaces the placeholder.
+func (t restoreTarget) createLog(ctx context.Context, c base.Config, slot paxos.Slot,
+	state io.WriterTo, files map[string][]byte) error {
+	c.Files = withoutPlaceholder{t}
+	if err := storage.Create(ctx, c, slot, state, files); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return nil
+}
+
+// withoutPlaceholder hides the placeholder from the log, which would take it for damage.
+type withoutPlaceholder struct{ disk.FS }
+
+func (w withoutPlaceholder) ReadFile(name string) ([]byte, error) {
+	text, err := w.FS.ReadFile(name)
+	if name == datafile.Manifest && string(text) == placeholderManifest {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+	}
+	return text, err
 }
 
 // removeTemporaryFiles removes everything that a founded group does not need.

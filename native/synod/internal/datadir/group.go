@@ -2,13 +2,8 @@ package datadir
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -83,28 +78,19 @@ func describeStateMachine(slot paxos.Slot, facts *plain.Facts) string {
 // createRSMDataDir calls write to fill the data directory, and prints how to start the group.
 func (f *restoreFlags) createRSMDataDir(c *cobra.Command, held string,
 	write func(context.Context, base.Config) error) error {
-	_, before := os.Stat(f.dir)
-	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
-	err := write(ctx, base.Config{
+	config := base.Config{
 		Dir:          f.dir,
 		Cluster:      f.clusterName,
 		Node:         paxos.NodeID(f.nodeID),
 		SegmentBytes: disk.SegmentBytesFor(f.dir),
 		Codec:        plain.Codec{},
 		Logger:       warningLogger(c),
-	})
-	bar.End()
-	if err != nil && errors.Is(before, fs.ErrNotExist) {
-		_ = os.Remove(f.dir) // it stays if another process has put files there
 	}
-	if errors.Is(err, backup.ErrInvalid) || errors.Is(err, backup.ErrNotEmpty) {
-		return cli.BadInput(err)
-	}
+	err := f.createDataDir(c, func(ctx context.Context) error { return write(ctx, config) })
 	if err != nil {
-		return cli.Failed(err)
+		return err
 	}
+
 	fmt.Fprintf(c.OutOrStdout(), `%s holds %s.
 
 Start your program there as node %d of cluster %q. Then start the other nodes with empty

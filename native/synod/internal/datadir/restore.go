@@ -16,7 +16,6 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
@@ -59,7 +58,9 @@ disks are gone. Without --accept-loss, the command only describes what the disk 
 
 The command also restores a program that is built on package rsm, from a file of 'synod backup' or
 from a survivor. Only --data-dir, --node, --cluster, --survivor and --accept-loss apply then, and
---cluster defaults to the old name. If such a restore is interrupted, repeat it.
+--cluster defaults to the old name.
+
+If a restore is interrupted, repeat it. Until then, a node refuses the unfinished directory.
 
 The exit code is 0 if the directory was created, 1 if it could not be written, and 2 if a flag or
 the input is invalid.`,
@@ -147,14 +148,16 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 		return err
 	}
 
-	if errors.Is(backup.CheckFinished(f.dir), backup.ErrInterrupted) {
-		return nil // the restore of a group starts over
-	}
-	return checkEmptyDir(f.dir)
+	return checkRestoreTarget(f.dir)
 }
 
-// checkEmptyDir returns an error unless dir is empty or does not exist.
-func checkEmptyDir(dir string) error {
+// checkRestoreTarget returns an error unless dir is empty, does not exist, or holds only an
+// unfinished restore.
+func checkRestoreTarget(dir string) error {
+	if backup.MayRepeatRestore(dir) {
+		return nil
+	}
+
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -296,51 +299,32 @@ func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
 
 // createKVDataDir creates the data directory of a new cluster that holds s.
 func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, s *kv.Store) error {
+	// Reading the data may have taken long, and package node accepts a directory with other files.
+	if err := checkRestoreTarget(f.dir); err != nil {
+		return cli.BadInput(err)
+	}
 	return f.createDataDir(c, func(ctx context.Context) error {
 		return node.Restore(ctx, config, s)
 	})
 }
 
-// createDataDir calls write to fill the data directory. If that fails, it removes everything
-// written.
+// createDataDir calls write to fill the data directory. If write fails, it has removed its files.
 func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Context) error) error {
-	if err := checkEmptyDir(f.dir); err != nil {
-		return cli.BadInput(err)
-	}
 	_, before := os.Stat(f.dir)
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+
 	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
 	err := write(ctx)
 	bar.End()
-	if err == nil {
-		return nil
+
+	if err != nil && errors.Is(before, os.ErrNotExist) {
+		_ = os.Remove(f.dir) // it stays if another process has put files there
 	}
-	if errors.As(err, new(*disk.LockedError)) {
-		return cli.Failed(err) // the files belong to the process that holds the lock
-	}
-	if failure := emptyDir(f.dir); failure != nil {
-		return cli.Failed(errors.Join(err, failure, backup.ErrFilesRemain))
-	}
-	if errors.Is(before, os.ErrNotExist) {
-		_ = os.Remove(f.dir) // an empty directory does no harm
+	if errors.Is(err, backup.ErrInvalid) || errors.Is(err, backup.ErrNotEmpty) {
+		return cli.BadInput(err)
 	}
 	return cli.Failed(err)
-}
-
-// emptyDir removes the files of a failed restore from a directory that was empty before.
-func emptyDir(dir string) error {
-	files, err := os.ReadDir(dir)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	// The snapshot goes first and DISK late, so that a node refuses what a failed removal leaves.
-	for _, file := range slices.Backward(files) {
-		if err == nil && file.Name() != datafile.LostAndFound {
-			err = os.Remove(filepath.Join(dir, file.Name()))
-		}
-	}
-	return err
 }
 
 // printNextSteps prints the commands that start the new cluster.

@@ -1,0 +1,74 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/base"
+)
+
+// This file restores the key-value store. It needs no user's machine, so the restore removes its
+// own marker, and leaves a directory that every release can open.
+
+// RestoreStore creates the data directory of a new cluster of the key-value store. The arguments
+// are those of storage.Create. If it fails or is interrupted, it can be repeated.
+func RestoreStore(ctx context.Context, c base.Config, slot paxos.Slot, state io.WriterTo,
+	files map[string][]byte) error {
+	return populateRestoreTarget(&c, checkHoldsNoLog, func(t restoreTarget) error {
+		if err := t.createLog(ctx, c, slot, state, files); err != nil {
+			return err
+		}
+		return t.removeTemporaryFiles()
+	})
+}
+
+// checkHoldsNoLog is like checkSafeToOverwrite, but allows files that are not a node's.
+func checkHoldsNoLog(t restoreTarget, dir string) error {
+	s, err := t.detectRestoreStage()
+	if err != nil || s.mayStartOver() {
+		return err
+	}
+
+	names, err := t.List()
+	if err == nil && (s != stageOccupiedDir || slices.ContainsFunc(names, datafile.IsData)) {
+		return &base.MismatchError{Dir: dir, What: "it already contains a log"}
+	}
+	return err
+}
+
+// PrepareStore must be called before a node of the key-value store opens its data directory. It
+// refuses an interrupted restore, and removes a marker that no longer applies.
+func PrepareStore(c base.Config) error {
+	if c.Files == nil && !isDirectory(c.Dir) {
+		return nil
+	}
+	t, err := openRestoreTarget(&c)
+	if err != nil {
+		return nil // the engine reports that, with advice
+	}
+
+	isMarked := func(s restoreStage) bool {
+		return s == stageRestoreInterrupted || s == stageStoreWritten || s == stageUsedDespiteMarker
+	}
+	// If the directory cannot be read now, the placeholder still keeps the node from starting.
+	if s, err := t.detectRestoreStage(); err != nil || !isMarked(s) {
+		return nil
+	}
+
+	lock, err := t.FS.Lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	switch s, err := t.detectRestoreStage(); {
+	case err != nil || !isMarked(s):
+		return err
+	case s == stageRestoreInterrupted:
+		return interruptedError(c.Dir)
+	}
+	return t.removeTemporaryFiles()
+}

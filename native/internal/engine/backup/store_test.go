@@ -1,0 +1,75 @@
+package backup
+
+import (
+	"bytes"
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine"
+	"github.com/synodlab/synod/native/internal/engine/plain"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
+)
+
+// storeRestorer returns a function that calls RestoreStore, with a textMachine in place of a store.
+func storeRestorer(t *testing.T) func(disk.FS) error {
+	file := backupOf(t, populatedDisk(t, newTextMachine), new(textMachine))
+	r, err := NewReader(bytes.NewReader(file))
+	require.NoError(t, err)
+	state, err := io.ReadAll(r)
+	require.NoError(t, err)
+
+	return func(to disk.FS) error {
+		return RestoreStore(t.Context(), config(to), SlotGap, bytes.NewReader(state),
+			map[string][]byte{datafile.Restored: nil})
+	}
+}
+
+// openIgnoringMarker opens a disk as release 0.11 does, and returns its state.
+func openIgnoringMarker(t *testing.T, d *memfs.Disk) (state string, err error) {
+	c := config(d.Mount())
+	require.NoError(t, c.Fill())
+	m := new(textMachine)
+	n, err := engine.Open(&c, plain.New(m))
+	if err != nil {
+		return "", err
+	}
+	n.Run()
+	require.NoError(t, n.Close())
+	return m.state, nil
+}
+
+// requireWholeOrRepeatable checks what a run of work has left on a disk.
+func requireWholeOrRepeatable(t *testing.T, d *memfs.Disk, work func(disk.FS) error, succeeded bool) {
+	isWhole := len(d.Names()) > 0 && PrepareStore(config(d.Copy().Mount())) == nil
+	if !isWhole {
+		require.False(t, succeeded)
+		// The attempt of an earlier release must neither succeed, nor be in the way later.
+		if len(d.Stored(datafile.Manifest)) > 0 {
+			_, err := openIgnoringMarker(t, d)
+			require.Error(t, err)
+		}
+		require.NoError(t, work(d.Mount()))
+	}
+
+	state, err := openIgnoringMarker(t, d)
+	require.NoError(t, err)
+	require.Equal(t, "ab", state)
+}
+
+func TestStoreIsWholeOrRepeatableAfterEveryCrash(t *testing.T) {
+	work := storeRestorer(t)
+	// The second restore begins with the remains of one that has almost finished.
+	marked := newDisk()
+	require.NoError(t, work(marked.Mount()))
+	require.NoError(t, restoreTarget{marked.Mount()}.writeFile(datafile.Restoring, nil))
+
+	for _, from := range []*memfs.Disk{newDisk(), marked} {
+		crashAtEachStep(t, from, work, func(d *memfs.Disk) {
+			requireWholeOrRepeatable(t, d, work, false)
+		})
+	}
+}
