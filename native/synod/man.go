@@ -2,12 +2,15 @@ package main
 
 import (
 	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -28,10 +31,25 @@ func manCommand() *cobra.Command {
 			root := c.Root()
 			root.DisableAutoGenTag = true
 			convertHelpToMarkdown(root)
-			return cli.BadInput(errors.Join(os.MkdirAll(args[0], 0o755),
-				doc.GenManTree(root, header, args[0])))
+			return cli.BadInput(writeManPages(root, header, args[0]))
 		},
 	}
+}
+
+// writeManPages writes the page of each command into dir.
+func writeManPages(root *cobra.Command, header *doc.GenManHeader, dir string) error {
+	if err := safefile.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := doc.GenManTree(root, header, dir); err != nil {
+		return err
+	}
+
+	pages, err := fs.Glob(os.DirFS(dir), root.Name()+"*.1")
+	for _, name := range pages {
+		err = errors.Join(err, safefile.Sync(filepath.Join(dir, name)))
+	}
+	return err
 }
 
 // convertHelpToMarkdown adapts the descriptions of a command and its subcommands to the man page

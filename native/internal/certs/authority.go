@@ -3,13 +3,10 @@ package certs
 import (
 	"bytes"
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +17,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/safefile"
 )
 
 const (
@@ -68,30 +67,61 @@ type Authority struct {
 	dir  string
 	cert *x509.Certificate
 	key  crypto.Signer
+	// isNew is true until ca.crt is written. Nobody can use the CA's certificates before that.
+	isNew bool
 }
 
 // NewAuthority creates a CA and its empty revocation list in dir, which it creates if necessary.
 func NewAuthority(dir, name string) (*Authority, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	return NewAuthorityWith(dir, name, func(*Authority) error { return nil })
+}
+
+// NewAuthorityWith is like NewAuthority, and lets issue create the CA's first certificates. The
+// file ca.crt is written last. Until then, a failed or interrupted call can be repeated.
+func NewAuthorityWith(dir, name string, issue func(*Authority) error) (*Authority, error) {
+	if err := safefile.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	a := &Authority{dir: dir}
-	template := &x509.Certificate{
+	// Otherwise a simultaneous call would take this one for interrupted, and share its key.
+	switch unlock, err := safefile.TryLock(dir); {
+	case err == nil:
+		defer unlock()
+	case errors.Is(err, safefile.ErrLocked):
+		return nil, fmt.Errorf("cannot create a CA in %s: %w", dir, err)
+	}
+
+	pair, err := newKeyPair(filepath.Join(dir, caFileBaseName))
+	if err != nil {
+		return nil, err
+	}
+	a := &Authority{dir: dir, key: pair.key, isNew: true}
+	der, err := a.sign(&x509.Certificate{
+		SerialNumber:          pair.serial,
 		Subject:               pkix.Name{CommonName: name},
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		MaxPathLenZero:        true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-	}
-	if err := a.createCertAndKey(caFileBaseName, template, CAValidity); err != nil {
-		return nil, err
-	}
-	a, err := OpenAuthority(dir)
+	}, pair.key.Public(), CAValidity)
 	if err != nil {
 		return nil, err
 	}
-	_, err = a.Revoke(nil)
-	return a, err
+	if a.cert, err = x509.ParseCertificate(der); err != nil {
+		return nil, err
+	}
+
+	if err := pair.storeKey(); err != nil {
+		return nil, err
+	}
+	if _, err := a.Revoke(nil); err != nil {
+		return nil, err
+	}
+	if err := issue(a); err != nil {
+		return nil, err
+	}
+
+	a.isNew = false
+	return a, pair.storeCert(der)
 }
 
 // AuthorityName returns the name for the CA of a cluster.
@@ -136,7 +166,7 @@ func OpenAuthority(dir string) (*Authority, error) {
 }
 
 // Issue creates a certificate and its key as FILE.crt and FILE.key in the CA's directory. It never
-// overwrites existing files.
+// overwrites a key, or a certificate that may be in use. An interrupted call can be repeated.
 func (a *Authority) Issue(file string, s Subject, lifetime time.Duration) error {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: s.Name},
@@ -178,50 +208,46 @@ func (a *Authority) HasIssued(cert *x509.Certificate) bool {
 // createCertAndKey generates a key, signs a certificate for it, and writes both to files.
 func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 	lifetime time.Duration) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	public, err := x509.MarshalPKIXPublicKey(key.Public())
-	if err != nil {
-		return err
-	}
-
-	template.SerialNumber = keySerial(public)
-	cert, err := a.sign(template, key.Public(), key, lifetime)
-	if err != nil {
-		return err
-	}
-	secret, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-
 	path := filepath.Join(a.dir, file)
-	if _, err := os.Lstat(path + certFileSuffix); err == nil {
-		return fmt.Errorf("%s %w", path+certFileSuffix, ErrExists)
+	pair, err := newKeyPair(path)
+	// An interrupted attempt to create this CA has issued it, perhaps for other hosts.
+	isRepeated := errors.Is(err, ErrExists) && a.isNew && a.hasIssuedFile(path+certFileSuffix)
+	if isRepeated {
+		pair, err = readKeyPair(path)
 	}
-	if err := createPEMFile(path+keyFileSuffix, "PRIVATE KEY", 0o600, secret); err != nil {
+	if err != nil {
 		return err
 	}
-	if err := createPEMFile(path+certFileSuffix, certPEMType, 0o644, cert); err != nil {
-		return errors.Join(err, os.Remove(path+keyFileSuffix))
+
+	template.SerialNumber = pair.serial
+	cert, err := a.sign(template, pair.key.Public(), lifetime)
+	if err != nil {
+		return err
 	}
-	return nil
+
+	if isRepeated {
+		return replacePEMFile(path+certFileSuffix, certPEMType, cert)
+	}
+	if err := pair.storeKey(); err != nil {
+		return err
+	}
+	return pair.storeCert(cert)
 }
 
-// sign creates a certificate for key. If the CA has no certificate yet, the result is self-signed
-// with the private key own.
-func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own crypto.Signer,
+func (a *Authority) hasIssuedFile(path string) bool {
+	chain, err := Read(path)
+	return err == nil && a.HasIssued(chain[0])
+}
+
+// sign creates a certificate for key. If the CA has no certificate yet, the result is self-signed.
+func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey,
 	lifetime time.Duration) ([]byte, error) {
 	now := time.Now()
 	template.NotBefore = now.Add(-clockSkewAllowance)
 	template.NotAfter = now.Add(lifetime)
 	parent := a.cert
-	signer := a.key
 	if parent == nil {
 		parent = template
-		signer = own
 	}
 	if now.After(parent.NotAfter) {
 		return nil, fmt.Errorf("%w; %s", expiredCAError(parent), ExpiredCARemedy)
@@ -231,27 +257,12 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 			"the CA expires on %s, before the certificate would: choose fewer days, or create a new CA",
 			parent.NotAfter.Format(time.DateOnly))
 	}
-	return x509.CreateCertificate(rand.Reader, template, parent, key, signer)
+	return x509.CreateCertificate(rand.Reader, template, parent, key, a.key)
 }
 
 // Lifetime returns the lifetime with which an Authority has issued a certificate.
 func Lifetime(cert *x509.Certificate) time.Duration {
 	return cert.NotAfter.Sub(cert.NotBefore) - clockSkewAllowance
-}
-
-// createPEMFile writes a PEM file, and fails if the file already exists.
-func createPEMFile(path, kind string, mode os.FileMode, blocks ...[]byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%s %w", path, ErrExists)
-	}
-	if err != nil {
-		return err
-	}
-	for _, data := range blocks {
-		err = errors.Join(err, pem.Encode(f, &pem.Block{Type: kind, Bytes: data}))
-	}
-	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // Renew replaces a certificate issued by this CA with one that has the same public key and names
@@ -313,7 +324,7 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 		ExtKeyUsage: old[0].ExtKeyUsage,
 	}
 	change(template)
-	cert, err := a.sign(template, old[0].PublicKey, nil, lifetime)
+	cert, err := a.sign(template, old[0].PublicKey, lifetime)
 	if err != nil {
 		return err
 	}
@@ -323,15 +334,6 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 		return err
 	}
 	return replacePEMFile(path, certPEMType, cert)
-}
-
-// replacePEMFile replaces a PEM file atomically, because a node may read it at any time.
-func replacePEMFile(path, kind string, blocks ...[]byte) error {
-	next := path + ".new"
-	if err := createPEMFile(next, kind, 0o644, blocks...); err != nil {
-		return err
-	}
-	return os.Rename(next, path)
 }
 
 // Read returns the certificates in a PEM file. It returns an error if there are none. If the file

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/safefile"
 )
 
 // This file is the CA's side of revocation, which applies to a key. The first certificate for a key
@@ -25,7 +27,6 @@ import (
 const (
 	crlFileName    = "revoked.crl"
 	renewedDirName = "renewed"
-	lockFileName   = "ca.lock"
 )
 
 // Revoke adds all certificates for the keys of the given certificate files to the CA's revocation
@@ -254,9 +255,9 @@ func (a *Authority) record(der []byte) error {
 		return err
 	}
 	dir := filepath.Join(a.dir, renewedDirName)
-	if err := os.Mkdir(dir, 0o700); err == nil {
+	if err := safefile.Mkdir(dir, 0o700); err == nil {
 		// Otherwise one renewal by root would lock the CA's owner out of this folder.
-		CopyOwner(a.dir, dir)
+		safefile.CopyOwner(a.dir, dir)
 	} else if !errors.Is(err, os.ErrExist) {
 		return err
 	}
@@ -315,23 +316,4 @@ func (a *Authority) readCRL() (own *x509.RevocationList, foreign [][]byte, err e
 		}
 	}
 	return own, foreign, nil
-}
-
-// lock makes renewals and revocations take turns. Simultaneous ones could lose a revocation.
-func (a *Authority) lock() (unlock func(), err error) {
-	const patience, pause = 10 * time.Second, 10 * time.Millisecond
-	path := filepath.Join(a.dir, lockFileName)
-	for range patience / pause {
-		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err == nil {
-			// The next command reports a file that could not be removed.
-			return func() { _ = os.Remove(path) }, f.Close()
-		}
-		if !errors.Is(err, os.ErrExist) {
-			return nil, err
-		}
-		time.Sleep(pause)
-	}
-	return nil, fmt.Errorf("another `synod cert` is using the CA; if none is running, delete %s",
-		path)
 }

@@ -65,7 +65,7 @@ func TestRevocationCoversCertificatesWithoutARecord(t *testing.T) {
 	template := p.issue("key", Subject{Name: "a"})
 	template.SerialNumber = nil // release 0.5 chose random numbers
 	for _, name := range []string{"lost.crt", "a.crt"} {
-		der, err := p.sign(template, template.PublicKey, nil, time.Hour)
+		der, err := p.sign(template, template.PublicKey, time.Hour)
 		require.NoError(t, err)
 		require.NoError(t, replacePEMFile(p.path(name), certPEMType, der))
 	}

@@ -1,5 +1,4 @@
-// Package folder stores the record by which a node bootstraps only once, and writes the other files
-// of a node's folder.
+// Package folder stores the record by which a node bootstraps only once.
 //
 // The record is the file state/node-NUMBER.json, which releases up to 0.6 ignore. It has a
 // subdirectory to itself, so that the keys and the settings can stay read-only. Its existence alone
@@ -16,7 +15,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/safefile"
 )
 
 const (
@@ -73,10 +72,9 @@ func isUnlisted(path string) bool {
 // Write stores the record durably, and creates its subdirectory if necessary.
 func (r Record) Write(path string) error {
 	dir := filepath.Dir(path)
-	if err := os.Mkdir(dir, 0o755); err == nil {
+	if err := safefile.Mkdir(dir, 0o755); err == nil {
 		// One start as root must not take the directory away from the service's user.
-		certs.CopyOwner(filepath.Dir(dir), dir)
-		syncDir(filepath.Dir(dir))
+		safefile.CopyOwner(filepath.Dir(dir), dir)
 	} else if !errors.Is(err, os.ErrExist) {
 		return err
 	}
@@ -85,5 +83,5 @@ func (r Record) Write(path string) error {
 	if err != nil {
 		return err
 	}
-	return WriteFile(path, append(text, '\n'), 0o644)
+	return safefile.Replace(path, append(text, '\n'), 0o644)
 }

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -136,7 +137,7 @@ func (d *backupDir) createPart(log io.Writer) (*os.File, error) {
 		if info, err := e.Info(); err != nil || d.started.Sub(info.ModTime()) < abandonedPartAge {
 			continue
 		}
-		if err := removeIfPresent(filepath.Join(d.path, e.Name())); err != nil {
+		if err := safefile.Remove(filepath.Join(d.path, e.Name())); err != nil {
 			fmt.Fprintln(log, "synod:", err)
 		}
 	}
@@ -163,7 +164,7 @@ func (d *backupDir) publish(part string, b *backupInfo) (string, error) {
 	if err := os.Rename(part, path); err != nil {
 		return "", cli.Failed(err)
 	}
-	return path, cli.Failed(syncDirectory(d.path))
+	return path, cli.Failed(safefile.SyncDir(d.path))
 }
 
 // prune keeps the backup at path and the keep-1 before it, and deletes that cluster's older ones.
@@ -214,7 +215,7 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 			continue
 		}
 		name := filepath.Join(d.path, old.name)
-		if failure := removeIfPresent(name); failure != nil {
+		if failure := safefile.Remove(name); failure != nil {
 			err = errors.Join(err, failure)
 		} else {
 			fmt.Fprintln(out, "deleted", name)
@@ -241,11 +242,4 @@ func (d *backupDir) reportOtherClusters(out io.Writer, cluster uint64) {
 		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d, taking %s; remove those that you no longer need\n",
 			count, cli.FormatBytes(bytes))
 	}
-}
-
-func removeIfPresent(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -104,34 +104,19 @@ func createPartFor(name string) (*os.File, error) {
 
 // publishBackup durably gives a complete and synced file its name.
 func publishBackup(part, name string) error {
-	// Unlike a rename, a link does not replace a file that has appeared in the meantime.
-	err := os.Link(part, name)
-	switch {
-	case errors.Is(err, fs.ErrExist):
+	err := safefile.RenameIfFree(part, name)
+	if errors.Is(err, fs.ErrExist) {
 		return cli.BadInput(fmt.Errorf("%s %w", name, errBackupExists))
-	case err == nil:
-		_ = os.Remove(part) // a second name takes no space, and the caller tries again
-	default: // some file systems have no links
-		if err := checkNameIsFree(name); err != nil {
-			return err
-		}
-		if err := os.Rename(part, name); err != nil {
-			return cli.Failed(err)
-		}
 	}
+	if err != nil {
+		return cli.Failed(err)
+	}
+
 	// The file stays, because the cluster may not be able to provide another backup.
-	if err := syncDirectory(filepath.Dir(name)); err != nil {
+	if err := safefile.SyncDir(filepath.Dir(name)); err != nil {
 		return cli.Failed(fmt.Errorf(
 			"%s is complete, but may not survive a power failure: %w; check the disk, and repeat the backup under another name",
 			name, err))
 	}
 	return nil
-}
-
-func syncDirectory(path string) error {
-	dir, err := disk.ReadWrite(path)
-	if err != nil {
-		return err
-	}
-	return dir.SyncDir()
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
@@ -366,6 +367,7 @@ func saveRevisions(list string) string {
 	if _, err := fmt.Fprintln(file, list); errors.Join(err, file.Close()) != nil {
 		return list
 	}
+	_ = safefile.Sync(file.Name()) // even a file that is not durable is better than none
 	return "@" + file.Name()
 }
 

@@ -3,12 +3,12 @@ package admin
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/internal/timeline"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -58,7 +58,7 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 	r.Began = t.Began.UTC()
 	r.Skipped = t.Skipped
 
-	if err := os.WriteFile(r.File, t.Lines(), owner); err != nil {
+	if err := safefile.WriteOutput(r.File, t.Lines(), owner); err != nil {
 		return err
 	}
 
@@ -74,7 +74,7 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 		}
 		if inputs := recordings[i].Inputs; len(inputs) > 0 {
 			n.Inputs = fmt.Sprintf("%s.node%d.inputs", strings.TrimSuffix(r.File, ".jsonl"), n.Node)
-			if err := os.WriteFile(n.Inputs, inputs, owner); err != nil {
+			if err := safefile.WriteOutput(n.Inputs, inputs, owner); err != nil {
 				return err
 			}
 		}

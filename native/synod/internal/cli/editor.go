@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/synodlab/synod/native/internal/folder"
+	"github.com/synodlab/synod/native/internal/safefile"
 )
 
 // An Editor changes some of a folder's settings, and keeps the others and the comments. It ignores
@@ -40,7 +40,7 @@ func EditSettings(dir string, change func(Editor)) error {
 	}
 	// The encoder drops the empty lines between groups of settings.
 	spaced := lineBeforeComment.ReplaceAll(text.Bytes(), []byte("$1\n#"))
-	return folder.WriteFile(file, spaced, 0o600)
+	return safefile.Replace(file, spaced, 0o600)
 }
 
 var lineBeforeComment = regexp.MustCompile(`(?m)^([^#\n].*\n)#`)

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3/command"
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -72,7 +73,7 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + 
 	c.AddCommand(command.NewPutCommand(), command.NewGetCommand(), command.NewDelCommand(),
 		command.NewWatchCommand(), command.NewTxnCommand(), compaction, command.NewAlarmCommand(),
 		command.NewDefragCommand(), command.NewEndpointCommand(), command.NewMoveLeaderCommand(),
-		command.NewLeaseCommand(), command.NewMemberCommand(), command.NewSnapshotCommand(),
+		command.NewLeaseCommand(), command.NewMemberCommand(), snapshotCommand(),
 		lockCommand(), command.NewElectCommand(), command.NewAuthCommand(),
 		command.NewUserCommand(), command.NewRoleCommand(), command.NewVersionCommand())
 
@@ -83,6 +84,17 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + 
 	}
 
 	return mount(c)
+}
+
+// snapshotCommand returns etcdctl's command, whose `save` syncs the file but not its name.
+func snapshotCommand() *cobra.Command {
+	c := command.NewSnapshotCommand()
+	if save, _, err := c.Find([]string{"save"}); err == nil {
+		save.PostRunE = func(_ *cobra.Command, args []string) error {
+			return cli.Failed(safefile.Sync(args[0]))
+		}
+	}
+	return c
 }
 
 // lockTTL is the default of `lock --ttl`, in seconds. The client renews its lease after a third of

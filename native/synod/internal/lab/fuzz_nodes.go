@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/native/fuzz"
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/internal/sim"
 	"github.com/synodlab/synod/native/internal/sim/seeds"
 	"github.com/synodlab/synod/native/internal/sim/storesim"
@@ -130,8 +130,8 @@ func (f *fuzzFlags) writeTrace(x *wholeNodeFuzzFailure) error {
 	x.Link, _ = cli.TraceLink(r.Trace.Log, f.publicURL)
 	name := fmt.Sprintf("whole-node-%d", x.Seed)
 	log := r.Plan.String() + strings.Join(r.Log, "\n") + "\n"
-	err := errors.Join(os.WriteFile(name+".jsonl", r.Trace.Lines(), 0o644),
-		os.WriteFile(name+".log", []byte(log), 0o644))
+	err := errors.Join(safefile.WriteOutput(name+".jsonl", r.Trace.Lines(), 0o644),
+		safefile.WriteOutput(name+".log", []byte(log), 0o644))
 	if err == nil {
 		x.Trace = name + ".jsonl"
 		x.Log = name + ".log"

@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -176,10 +177,10 @@ func writeNodeCount(dir string, size int) error {
 	if stored, err := readNodeCount(dir); stored != 0 || err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := safefile.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, nodeCountFile), fmt.Appendln(nil, size), 0o600)
+	return safefile.Replace(filepath.Join(dir, nodeCountFile), fmt.Appendln(nil, size), 0o600)
 }
 
 func nodeDataDir(dir string, number int) string {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -167,19 +168,16 @@ func (f *certFlags) createClusterCerts(out io.Writer, _ []string) error {
 		}
 	}
 
-	a, err := certs.NewAuthority(f.dir, certs.AuthorityName(f.clusterName))
-	if err != nil {
-		return err
-	}
-
-	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if address, found := peers[id]; found {
-			if err := f.issueNodeCert(a, uint8(id), []string{cli.HostOf(address)}); err != nil {
+	issueAll := func(a *certs.Authority) error {
+		for _, id := range slices.Sorted(maps.Keys(peers)) {
+			if err := f.issueNodeCert(a, uint8(id), []string{cli.HostOf(peers[id])}); err != nil {
 				return err
 			}
 		}
+		return a.Issue("client", certs.Subject{Name: "client"}, f.validity())
 	}
-	if err := a.Issue("client", certs.Subject{Name: "client"}, f.validity()); err != nil {
+	_, err = certs.NewAuthorityWith(f.dir, certs.AuthorityName(f.clusterName), issueAll)
+	if err != nil {
 		return err
 	}
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/native/internal/certs"
-	"github.com/synodlab/synod/native/internal/folder"
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -183,9 +183,9 @@ func copyFile(file, dir string) error {
 	case sameFile(file, target): // a link must remain one
 		return nil
 	case filepath.Ext(file) == ".key":
-		return folder.WriteFile(target, data, 0o600)
+		return safefile.Replace(target, data, 0o600)
 	}
-	return folder.WriteFile(target, data, 0o644)
+	return safefile.Replace(target, data, 0o644)
 }
 
 func sameFile(a, b string) bool {

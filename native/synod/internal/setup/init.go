@@ -34,6 +34,9 @@ type plan struct {
 	dir            string
 	first          int // the number of the first new node
 	subject        int // the number of the node to move or rebuild
+
+	resumed  bool // this run continues an interrupted one
+	complete bool // that run has written everything
 }
 
 // Command returns `synod init`.
@@ -43,7 +46,8 @@ func Command() *cobra.Command {
 		Use:   "init HOST...",
 		Short: "Prepare a cluster with TLS: a folder for each node, and one for you",
 		Long: `Prepare a cluster with mutual TLS, and print the commands that start and use it. This
-command only writes folders. It connects to no machine, and never overwrites a key.
+command only writes folders. It connects to no machine, and never overwrites a key. If it is
+interrupted, repeat it.
 
   node-1, node-2, ...   each node's settings and certificate, for 'synod serve --config node-1'
   admin                 your settings and certificate, for 'synod status --config admin' and the
@@ -82,10 +86,7 @@ into another directory first, and name the copy with --config.`,
 			if err := p.prepare(hosts, c.Flags().Changed); err != nil {
 				return cli.BadInput(err)
 			}
-			if err := p.write(); err != nil {
-				return cli.Failed(err)
-			}
-			return templates().ExecuteTemplate(c.OutOrStdout(), "steps.txt", &p)
+			return cli.Failed(p.create(c.OutOrStdout(), hosts))
 		},
 	}
 	flags := c.Flags()
@@ -127,10 +128,6 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		if err := p.readAdmin(isSet); err != nil {
 			return err
 		}
-	} else if exists(p.Admin) {
-		return fmt.Errorf(
-			"%s already exists, so nothing was written; add a node to that cluster with `synod init --add HOST`, or prepare another cluster with --dir",
-			p.Admin)
 	}
 
 	if err := p.checkMinimum(); err != nil {
@@ -141,12 +138,19 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		return errors.New(strings.Replace(err.Error(), "--data-dir", "--dir", 1))
 	}
 
+	if p.resume(hosts, isSet) {
+		return nil
+	}
+	if !p.Add && exists(p.Admin) {
+		return p.explainExistingAdmin()
+	}
+
 	if !isSet("node") {
 		for p.first = paxos.MaxNodes; p.first > 1 && !p.isTaken(p.first-1); {
 			p.first--
 		}
 	}
-	if p.first < 1 || p.first > paxos.MaxNodes-len(hosts) {
+	if !areValidNumbers(p.first, len(hosts)) {
 		return fmt.Errorf(
 			"node numbers must be from 1 to %d, but these would be %d to %d; give fewer hosts, or an unused --node",
 			paxos.MaxNodes-1, p.first, p.first+len(hosts)-1)
@@ -173,6 +177,9 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 
 	return nil
 }
+
+// areValidNumbers reports whether count nodes can have the numbers that begin with first.
+func areValidNumbers(first, count int) bool { return first >= 1 && first <= paxos.MaxNodes-count }
 
 // readAdmin reads the cluster's name and nodes from the administrator's folder.
 func (p *plan) readAdmin(isSet func(flag string) bool) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/folder"
+	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -94,7 +95,7 @@ func (p *plan) saveSettings(out io.Writer) error {
 		if err != nil {
 			return err
 		}
-		if err := folder.WriteFile(file+suffix, text, 0o600); err != nil {
+		if err := safefile.Replace(file+suffix, text, 0o600); err != nil {
 			return err
 		}
 		fmt.Fprintln(out, "saved the previous settings as", file+suffix)
@@ -180,7 +181,7 @@ func (p *plan) reissue(out io.Writer, ca *certs.Authority, m member) error {
 // rewriteNode creates a node's folder, or brings an existing one up to date.
 func (p *plan) rewriteNode(m member) error {
 	dir := p.Folder(m)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := safefile.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 
