@@ -2,6 +2,7 @@ package durability
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -10,13 +11,17 @@ import (
 )
 
 // modeledCalls are the system calls that a model must see.
-const modeledCalls = "/^(openat|mkdirat|renameat2?|unlinkat|write|pwrite64|fsync|fdatasync)$"
+const modeledCalls = "/^(openat|close|mkdirat|renameat2?|linkat|unlinkat|write|pwrite64|fsync" +
+	"|fdatasync)$"
+
+// syncEvent is the key under which a model counts syncs.
+const syncEvent = "sync"
 
 // A model follows the output of strace, and knows what a power cut could undo. It assumes only what
 // POSIX promises. Data is durable once it was written with O_DSYNC, or a sync of its file that
 // began after the write has returned. A name is durable after such a sync of its directory.
 type model struct {
-	root                string // files outside it are ignored
+	root                string // the start of relative paths; files outside it are ignored
 	names, durableNames map[string]*file
 	descriptors         map[string]descriptor
 	safeKeys            map[string]bool // keys that were durable in a durably named segment
@@ -46,10 +51,22 @@ var (
 	scratchPattern = regexp.MustCompile(`/(LOCK|probe|ballast)$`)
 )
 
-// checkTrace returns an error for the first call that relies on something that is not durable.
-func checkTrace(root, trace string) (counts map[string]int, err error) {
-	m := &model{root: root, names: map[string]*file{}, durableNames: map[string]*file{},
+func newModel(root string) *model {
+	return &model{root: root, names: map[string]*file{}, durableNames: map[string]*file{},
 		descriptors: map[string]descriptor{}, safeKeys: map[string]bool{}, counts: map[string]int{}}
+}
+
+// addExistingFiles notes the files that exist before the trace begins, and takes them for durable.
+func (m *model) addExistingFiles() {
+	check(filepath.WalkDir(m.root, func(path string, _ fs.DirEntry, err error) error {
+		m.names[path] = new(file)
+		m.durableNames[path] = m.names[path]
+		return err
+	}))
+}
+
+// follow returns an error for the first call that relies on something that is not durable.
+func (m *model) follow(trace string) (err error) {
 	unfinished := map[string]func(string){} // by thread
 	for line := range strings.SplitSeq(trace, "\n") {
 		call := callPattern.FindStringSubmatch(line[:min(len(line), 64)])
@@ -60,7 +77,7 @@ func checkTrace(root, trace string) (counts map[string]int, err error) {
 		if name != "" {
 			_, args, _ := strings.Cut(line, "(")
 			if unfinished[thread], err = m.begin(name, args); err != nil {
-				return nil, fmt.Errorf("%w, at %.200s", err, line)
+				return fmt.Errorf("%w, at %.200s", err, line)
 			}
 		}
 		result := resultPattern.FindStringSubmatch(line[max(len(line)-64, 0):])
@@ -68,7 +85,7 @@ func checkTrace(root, trace string) (counts map[string]int, err error) {
 			succeeded(result[1])
 		}
 	}
-	return m.counts, nil
+	return nil
 }
 
 // begin checks a call that has begun. It may return a function for when the call has succeeded.
@@ -78,15 +95,26 @@ func (m *model) begin(name, args string) (succeeded func(result string), err err
 	case "pwrite64":
 		return m.beginWrite(m.descriptors[fd], keyPattern.FindAllString(args, -1)), nil
 	case "fsync", "fdatasync":
-		return m.beginSync(m.descriptors[fd]), nil
+		m.counts[syncEvent]++
+		return m.beginSync(m.descriptors[fd]), m.checkHasName(m.descriptors[fd])
+	case "close":
+		delete(m.descriptors, fd)
+		return nil, nil
 	case "write":
-		if fd != "1" {
-			return nil, nil
+		if d := m.descriptors[fd]; d.file != nil {
+			return m.beginWrite(d, nil), nil
 		}
-		return nil, m.checkAcknowledgement(args)
+		if strings.HasPrefix(args, `1, "`+storedLine) || strings.HasPrefix(args, `1, "`+doneLine) {
+			return nil, m.checkAcknowledgement(args)
+		}
+		return nil, nil
 	}
-	paths := stringPattern.FindAllStringSubmatch(args, 2)
-	path := paths[0][1]
+
+	var paths []string
+	for _, match := range stringPattern.FindAllStringSubmatch(args, 2) {
+		paths = append(paths, m.resolve(match[1]))
+	}
+	path := paths[0]
 	switch name {
 	case "unlinkat":
 		return func(string) { delete(m.names, path) }, nil
@@ -100,11 +128,28 @@ func (m *model) begin(name, args string) (succeeded func(result string), err err
 			m.descriptors[fd] = descriptor{m.names[path], path,
 				strings.Contains(args, "O_DSYNC") || strings.Contains(args, "O_SYNC")}
 		}, nil
+	case "linkat":
+		return func(string) { m.names[paths[1]] = m.names[path] }, m.checkRename(path, paths[1])
 	}
 	return func(string) {
-		m.names[paths[1][1]] = m.names[path]
+		m.names[paths[1]] = m.names[path]
 		delete(m.names, path)
-	}, m.checkRename(path, paths[1][1])
+	}, m.checkRename(path, paths[1])
+}
+
+func (m *model) resolve(path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(m.root, path)
+}
+
+// checkHasName refuses the sync of an unlinked file, which can damage ext4 with fast_commit.
+func (m *model) checkHasName(d descriptor) error {
+	if d.file != nil && !slices.Contains(slices.Collect(maps.Values(m.names)), d.file) {
+		return fmt.Errorf("%s is synced after it was unlinked", d.path)
+	}
+	return nil
 }
 
 func (m *model) beginWrite(d descriptor, keys []string) func(string) {
@@ -169,9 +214,13 @@ func (m *model) checkAcknowledgement(args string) error {
 		return nil
 	}
 	m.counts[doneLine]++
+	return m.checkAllDurable()
+}
+
+func (m *model) checkAllDurable() error {
 	for _, path := range allPaths(m.names, m.durableNames) {
 		switch {
-		case scratchPattern.MatchString(path):
+		case scratchPattern.MatchString(path) || !strings.HasPrefix(path, m.root+"/"):
 		case !m.hasDurableName(path):
 			return fmt.Errorf("the name %s is not durable", path)
 		case !m.names[path].isSynced():

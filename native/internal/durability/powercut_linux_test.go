@@ -3,17 +3,13 @@ package durability
 import (
 	"bufio"
 	"bytes"
-	"fmt"
 	"math/rand/v2"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
@@ -21,62 +17,6 @@ import (
 )
 
 func init() { testenv.DisableCache() }
-
-// An image is a file system in a file, which is mounted through a loop device.
-type image struct {
-	t         *testing.T
-	file, dir string
-	mounted   bool
-}
-
-func newImage(t *testing.T, fileSystem string) *image {
-	if os.Getuid() != 0 {
-		testenv.Missing(t, "only root may mount a file system")
-	}
-	mkfs := testenv.Program(t, "mkfs."+fileSystem)
-	m := &image{t: t, file: filepath.Join(t.TempDir(), "image"), dir: t.TempDir()}
-	require.NoError(t, os.WriteFile(m.file, nil, 0o600))
-	require.NoError(t, os.Truncate(m.file, 512<<20))
-	require.NoError(t, run(mkfs, "-q", m.file))
-	if err := m.mount(); err != nil {
-		testenv.Missing(t, "an image with %s cannot be mounted: %v", fileSystem, err)
-	}
-	t.Cleanup(m.unmount)
-	return m
-}
-
-func run(program string, args ...string) error {
-	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", program, err, out)
-	}
-	return nil
-}
-
-func (m *image) mount() error {
-	err := run("mount", "-o", "loop", m.file, m.dir)
-	m.mounted = err == nil
-	return err
-}
-
-// unmount also frees the loop device.
-func (m *image) unmount() {
-	if m.mounted {
-		require.NoError(m.t, run("umount", m.dir))
-		m.mounted = false
-	}
-}
-
-// cutPower stops all writes to the image at once. The page cache and the part of the file system's
-// journal that is still in memory are lost. Unlike a real disk, the image has no volatile cache,
-// and tears no sector.
-func (m *image) cutPower() {
-	// ext4 and XFS share these values: _IOR('X', 125, __u32) and GOING_FLAGS_NOLOGFLUSH.
-	const shutdown, noLogFlush = 0x8004587d, 2
-	dir, err := os.Open(m.dir)
-	require.NoError(m.t, err)
-	defer dir.Close()
-	require.NoError(m.t, unix.IoctlSetPointerInt(int(dir.Fd()), shutdown, noLogFlush))
-}
 
 // writeUntilPowerCut runs a node, and cuts the power while it is busy, after it has acknowledged
 // count keys. It returns those keys.
@@ -104,7 +44,7 @@ const keysPerRound = 100_000
 
 func TestPowerCutLosesNoAcknowledgedWrite(t *testing.T) {
 	testenv.Soak(t)
-	for _, fileSystem := range []string{"ext4", "xfs"} {
+	for _, fileSystem := range fileSystems {
 		for _, mode := range []string{direct, buffered} {
 			t.Run(fileSystem+"/"+mode, func(t *testing.T) {
 				m := newImage(t, fileSystem)
@@ -118,8 +58,7 @@ func TestPowerCutLosesNoAcknowledgedWrite(t *testing.T) {
 					}
 					keys = append(keys,
 						m.writeUntilPowerCut(dir, mode, round*keysPerRound, 1+rand.IntN(400))...)
-					m.unmount()
-					require.NoError(t, m.mount())
+					m.reboot()
 					requireIntact(t, dir, mode, keys)
 				}
 			})

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,10 +41,10 @@ func checkWorkload(t *testing.T, name string, args []string, wanted ...string) {
 			// The limit on strings covers every batch, but not all of the zeros that follow it.
 			calls := trace(t, []string{"-s", "16384", "-e", "trace=" + modeledCalls}, name,
 				append([]string{filepath.Join(root, "new", "data"), mode}, args...)...)
-			counts, err := checkTrace(root, calls)
-			require.NoError(t, err)
+			m := newModel(root)
+			require.NoError(t, m.follow(calls))
 			for _, event := range wanted {
-				require.Contains(t, counts, event)
+				require.Contains(t, m.counts, event)
 			}
 		})
 	}
@@ -56,6 +57,20 @@ func TestLogReturnsOnlyWhenItsChangesAreDurable(t *testing.T) {
 
 func TestNodeAcknowledgesOnlyDurableWrites(t *testing.T) {
 	checkWorkload(t, "node", []string{"0", "200"}, storedLine, "next", "DISK.new")
+}
+
+// On ext4 with fast_commit, a power cut after such a sync can leave the file system unmountable.
+func TestRemovedFileIsFreedInStepsWithoutBeingSynced(t *testing.T) {
+	dir := must(filepath.EvalSymlinks(t.TempDir()))
+	if (&volume{t: t, dir: dir}).availableBytes() < 2<<30 {
+		testenv.Missing(t, "with so little free space, a file is freed at once")
+	}
+
+	calls := trace(t, []string{"-y", "-e", "trace=ftruncate,fsync,fdatasync", "-e", "signal=none"},
+		"remove", dir)
+	step := `\d+ +ftruncate\(.*\n\d+ +fsync\(\d+<` + regexp.QuoteMeta(dir) + `>\).*\n`
+	require.Regexp(t, `^(`+step+`){3}`, calls)
+	require.NotRegexp(t, `sync\(.*large`, calls)
 }
 
 func TestInterruptedSystemCallsAreRepeated(t *testing.T) {

@@ -9,10 +9,13 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
@@ -41,9 +44,12 @@ func TestMain(m *testing.M) {
 		first, _ := strconv.Atoi(os.Args[3])
 		count, _ := strconv.Atoi(os.Args[4])
 		useNode(os.Args[1], os.Args[2], first, count)
+	case "remove":
+		removeLargeFile(os.Args[1])
 	default:
 		testenv.DisableCache()
 		m.Run()
+		check(os.RemoveAll(buildDir))
 	}
 }
 
@@ -118,15 +124,32 @@ func useLog(dir, mode string) {
 	}
 }
 
-// openNode starts a cluster of one node, whose files are so small that it replaces them often.
-func openNode(dir, mode string) (*node.Node, error) {
-	return node.Open(node.Config{Dir: dir, Cluster: "test", Node: 1, Buffered: mode == buffered,
+// removeLargeFile removes a file that is freed in several steps, and waits for the last one.
+func removeLargeFile(dir string) {
+	path := filepath.Join(dir, "large")
+	check(os.WriteFile(path, make([]byte, 16<<20), 0o600))
+	check(must(disk.ReadWrite(dir)).Remove("large"))
+
+	isOpen := func(descriptor string) bool {
+		target, _ := os.Readlink(descriptor) // it may have been closed since
+		return strings.HasPrefix(target, path)
+	}
+	for slices.ContainsFunc(must(filepath.Glob("/proc/self/fd/*")), isOpen) {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func openNode(dir, mode string) (*node.Node, error) { return node.Open(nodeConfig(dir, mode)) }
+
+// nodeConfig describes a cluster of one node, whose files are so small that it replaces them often.
+func nodeConfig(dir, mode string) node.Config {
+	return node.Config{Dir: dir, Cluster: "test", Node: 1, Buffered: mode == buffered,
 		Peers:        map[paxos.NodeID]string{1: "127.0.0.1:0"},
 		SegmentBytes: 128 << 10, SnapshotBytes: 128 << 10, FlightBytes: -1,
 		Limits: paxos.Limits{Window: 64, EntryBytes: 4 << 10, WindowBytes: 64 << 10,
 			BatchEntries: 16, BatchBytes: 16 << 10},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr,
-			&slog.HandlerOptions{Level: slog.LevelError}))})
+			&slog.HandlerOptions{Level: slog.LevelError}))}
 }
 
 // do executes a request that may be repeated.
