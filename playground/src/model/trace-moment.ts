@@ -24,8 +24,8 @@ export interface ChosenMoment extends Messages {
 
 /** The account gives its times in tenths of a second, so closer events are simultaneous in it. */
 const SAME_TIME_US = 100_000;
-/** Nodes take about this long to react to a silence. */
-const REACTION_US = 1_000_000;
+/** This includes the election that follows a silence, which begins after a little over a second. */
+const REACTION_US = 2_000_000;
 
 const ABRIDGED_AWAY =
   "This trace was abridged, and holds no messages of that moment. The sender's file may have some.";

@@ -1,6 +1,7 @@
 // The timeline as the main picture of a trace, and the way from there to a moment's messages and back.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { guard } from "lit-html/directives/guard.js";
 import type { App } from "../app";
 import { type AccountLine, withQuotes } from "../model/trace-account";
 import { type ChosenMoment, describeDelay, messagesAt, remarkAbout } from "../model/trace-moment";
@@ -39,8 +40,10 @@ export function timelinePart(app: App): TemplateResult | typeof nothing {
     const title = `${clockAt(timeline, band.from)} ${lane.name}: ${band.label}`;
     choose(app, { ...messagesAt(app.run.state.trace, band.from * 1000), title, line: undefined });
   };
+  // Playback renders the page in every frame, and a timeline can have hundreds of bands.
+  const picture = guard([timeline], () => timelineView(timeline, select));
   // A hidden timeline keeps its tab stop, to which the focus returns.
-  return html`<div class="whole-period" ?hidden=${!isShown}>${timelineView(timeline, select)}</div>
+  return html`<div class="whole-period" ?hidden=${!isShown}>${picture}</div>
     <div class="chosen-moment">
       ${
         isShown

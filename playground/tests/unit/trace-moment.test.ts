@@ -25,6 +25,10 @@ test("a moment shows its own first message, and fades the earlier ones", () => {
   assert.match(remarkAbout(whole, messages), /0\.6 s later/);
 });
 
+test("the election after a timeout belongs to the moment of the silence", () => {
+  assert.equal(messagesAt(whole, 9.4 * SECOND).position, 5);
+});
+
 test("a quiet moment has no position", () => {
   const messages = messagesAt(whole, 4 * SECOND);
   assert.equal(messages.position, undefined);
