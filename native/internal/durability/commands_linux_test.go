@@ -164,12 +164,13 @@ func TestCommandsSurviveAPowerCut(t *testing.T) {
 type interruption struct {
 	parent        string   // the directory in which the commands run
 	calls         []string // a command is killed when it begins one of these system calls
-	stride        int      // 1 tries every call, and a higher number takes a sample
+	stride        int      // the distance between the calls that are tried
 	before, after func()   // these run around the interrupted command
 }
 
 // requireRepeatable kills a command at one call after another, and checks that repeating it has the
-// same result as an undisturbed run.
+// same result as an undisturbed run. strace counts the calls of each thread separately, so a run in
+// which the command changes threads passes over some of them.
 func (w *workspace) requireRepeatable(t *testing.T, command string, how interruption) {
 	dir := w.copyInto(t, how.parent)
 	w.requireSuccess(dir, command)

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/synodlab/synod/native/internal/certs"
@@ -109,6 +110,7 @@ func describeCertificate(path string) string {
 	})
 	_, keyErr := tls.LoadX509KeyPair(path, strings.TrimSuffix(path, ".crt")+".key")
 
+	slices.Sort(c.DNSNames) // a renewal may change their order
 	return fmt.Sprintf("%s at %s for %v, trusted: %t, has its key: %t", c.Subject, c.DNSNames,
 		certs.Lifetime(c), trustErr == nil, keyErr == nil)
 }
