@@ -92,7 +92,8 @@ const (
 	// ForeignPrefix marks a file that belongs to another disk or cluster. Unlike a damaged file, it
 	// is kept even when space is short, because it may be somebody's only copy.
 	ForeignPrefix = "foreign-"
-	// UnpackedPrefix marks the copy of a gzipped backup, which a restore unlinks at once.
+	// UnpackedPrefix is followed by a random number. It marks the copy of a gzipped backup, which a
+	// restore unlinks at once.
 	UnpackedPrefix = "synod-unpacked-"
 	// UnfinishedSuffix marks the next version of a small file, until a rename completes it.
 	UnfinishedSuffix = ".new"
@@ -118,7 +119,9 @@ func IsData(name string) bool {
 // MayBeInEmptyDir reports whether a directory that has such a file still counts as empty. A restore
 // that ends before it has marked the directory may leave these behind.
 func MayBeInEmptyDir(name string) bool {
-	return name == Lock || name == LostAndFound || strings.HasPrefix(name, UnpackedPrefix)
+	number, isUnpacked := strings.CutPrefix(name, UnpackedPrefix)
+	_, err := strconv.ParseUint(number, 10, 64)
+	return name == Lock || name == LostAndFound || (isUnpacked && err == nil)
 }
 
 // An Answer is the result of HoldsData. A step that cannot be undone requires No.

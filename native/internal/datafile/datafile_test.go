@@ -41,3 +41,9 @@ func TestFailedLookupIsNeitherYesNorNo(t *testing.T) {
 	require.NoError(t, os.Symlink(loop, loop))
 	require.Equal(t, Unknown, HoldsData(loop))
 }
+
+func TestOnlyTheLeftoversOfARestoreCountAsEmpty(t *testing.T) {
+	require.True(t, MayBeInEmptyDir("synod-unpacked-1234"))
+	require.False(t, MayBeInEmptyDir("synod-unpacked-backup.db"))
+	require.False(t, MayBeInEmptyDir("1234"))
+}

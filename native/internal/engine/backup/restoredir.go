@@ -34,7 +34,7 @@ var (
 	snapshotFilePattern = regexp.MustCompile(`^snap-\d+$`)
 	logFilePattern      = regexp.MustCompile(
 		`^(DISK\.new|(ADDRESSES|PROBATION|RESTORED|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?)$`)
-	unpackedFilePattern = regexp.MustCompile(`^` + datafile.UnpackedPrefix)
+	unpackedFilePattern = regexp.MustCompile(`^` + datafile.UnpackedPrefix + `\d+$`)
 	survivorFilePattern = regexp.MustCompile(`^` + datafile.SurvivorPrefix)
 )
 
