@@ -110,16 +110,22 @@ func (s *startup) run(end func()) {
 func (s *startup) awaitEnd() bool {
 	scale := s.node.scaleByElectionTimeout
 	began := time.Now()
-	leaderSeenAt := began
+	leaderlessSince := began // zero while there is a leader
 	electionTime := scale(firstContactTime + unavailableAfter)
 
 	for {
 		changes := s.nextChanges()
-		if s.hasLeader() {
-			leaderSeenAt = time.Now()
+		var leaderless time.Duration
+		switch {
+		case s.hasLeader():
+			leaderlessSince = time.Time{}
 			electionTime = scale(unavailableAfter)
+		// The time counts from now, because a pause of this process also makes it miss its leader.
+		case leaderlessSince.IsZero():
+			leaderlessSince = time.Now()
+		default:
+			leaderless = time.Since(leaderlessSince)
 		}
-		leaderless := time.Since(leaderSeenAt)
 		s.setLeaderLost(leaderless >= electionTime)
 
 		obstacle := s.obstacle()

@@ -229,11 +229,46 @@ func TestGoClientBehindAProxyStillLeavesAStartingNode(t *testing.T) {
 	}
 }
 
+func TestGoClientBehindAProxyWaitsUntilJustBeforeItsDeadline(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		time.Sleep(untilUnavailable)
+		time.AfterFunc(14*time.Second, c.heal)
+		require.NoError(t, goPut(c.proxiedGoClient(1))(c.within(15*time.Second)))
+	})
+}
+
+func TestRangeStreamWaitsForTheCatchUpUnlessItMayBeStale(t *testing.T) {
+	const catchUp = 15 * time.Second
+	for serializable, wait := range map[bool]time.Duration{false: catchUp, true: 0} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			c.nodes[0].restart(troubleLeaderLink)
+			time.AfterFunc(catchUp, c.heal)
+			began := time.Now()
+			firstReply(t.Context(), c.proxyClient(), rangeStreamPath,
+				&pb.RangeRequest{Key: []byte("k"), Serializable: serializable})
+			require.InDelta(t, wait.Seconds(), time.Since(began).Seconds(), 2*monitorTick.Seconds())
+		})
+	}
+}
+
+func TestWaitingCallOutlastsAPauseOfItsNode(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		n := c.nodes[0]
+		n.restart(troubleLeaderLink)
+		time.AfterFunc(5*time.Second, func() { n.pausedUntil.Store(time.Now().Add(30 * time.Second)) })
+		time.AfterFunc(34*time.Second, func() { n.setTrouble(troubleNoLeader) })
+		time.AfterFunc(36*time.Second, c.heal)
+		require.NoError(t, putOn(c.proxyClient(), 0)(t.Context()))
+	})
+}
+
 func TestWaitingWriteIsNotExecutedAfterItsDeadline(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		c.nodes[0].restart(troubleLeaderLink)
 		err := putOn(c.proxyClient(), 0)(c.within(10 * time.Second))
 		require.Equal(t, codes.DeadlineExceeded, status.Code(err))
+		time.Sleep(monitorTick) // the node's own timer is due at the same moment as the client's
 		c.heal()
 		time.Sleep(goalTime)
 		require.Zero(t, c.nodes[0].commandCount())

@@ -95,7 +95,7 @@ func (s *startup) awaitRelease(ctx context.Context) error {
 	for {
 		select {
 		case <-s.released:
-			return nil
+			return status.FromContextError(ctx.Err()).Err() // the client may just have given up
 		case <-s.stopped:
 			return rpctypes.ErrGRPCStopped
 		case <-ctx.Done():

@@ -71,6 +71,7 @@ type troubledNode struct {
 	hasRenewed  atomic.Bool
 	starting    atomic.Bool  // it has not been without trouble since it started
 	condition   atomic.Value // a health.Name that it reports, or nil
+	pausedUntil atomic.Value // a time.Time before which the server cannot check the node, or nil
 	done        chan struct{}
 	options     []grpc.ServerOption
 	server      *Frontend
@@ -122,7 +123,12 @@ func (n *troubledNode) conditions() (set health.Set) {
 	return set
 }
 
-func (n *troubledNode) nextUpdate() <-chan struct{} { return *n.updated.Load() }
+func (n *troubledNode) nextUpdate() <-chan struct{} {
+	if until, paused := n.pausedUntil.Load().(time.Time); paused {
+		time.Sleep(time.Until(until))
+	}
+	return *n.updated.Load()
+}
 
 func (n *troubledNode) has(all ...trouble) bool { return slices.Contains(all, n.trouble()) }
 
