@@ -126,9 +126,10 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
    */
   status(): Promise<GroupStatus>;
   /**
-   * Returns a link to a diagram of up to 200 events from each reachable replica. A crash loses the
-   * events since the replica last woke. `publicUrl` is the URL of a playground. Without it, you get
-   * only the part from `#t=` on, which `svg` accepts too.
+   * Returns a link to a diagram of up to 200 events from each replica. It names any replica that
+   * did not answer, and leaves out the messages whose arrival is unknown. A crash loses the events
+   * since the replica last woke. `publicUrl` is the URL of a playground. Without it, you get only
+   * the part from `#t=` on, which `svg` accepts too.
    */
   trace(options?: { publicUrl?: string }): Promise<string>;
   /**

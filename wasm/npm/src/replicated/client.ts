@@ -15,12 +15,13 @@ import { readBackup } from "./backup";
 import { Caller } from "./caller";
 import { trackDoubt } from "./doubt";
 import { REMEMBER_MS } from "./entry";
-import { status, trace } from "./inspect";
+import { status } from "./inspect";
 import { destroy, importBackup, move } from "./operations";
 import { NODES, UNMOVED } from "./places";
 import { exportFrom, recover } from "./recovery";
 import { routeTo } from "./route";
 import type { Namespace } from "./runtime";
+import { trace } from "./trace";
 
 const REGIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "oc", "afr", "me"];
 const MAX_LOGGED_HINTS = 100;

@@ -39,6 +39,11 @@ export class Retry extends Error {
   }
 }
 
+/** Reports whether an error is a replica's own answer, rather than a failure to reach it. */
+export function isRefusal(error: unknown): boolean {
+  return error instanceof GroupError || error instanceof Retry;
+}
+
 /** Explains why an object may run an old class although the new one has been deployed. */
 export const DEFERRED_UPDATE =
   "busy objects keep their old code for five minutes, unless code_update_strategy is immediate";

@@ -1,13 +1,11 @@
-// The calls that observe a group: `status` and `trace`. Both work without a majority.
+// Collects the replicas' reports for `status`, which works without a majority.
 
 import type * as api from "@synodlab/synod";
-import { encodeTrace } from "../../../../playground/src/engine/link";
 import { reason } from "../error";
 import { ATTEMPT_MS } from "./address";
 import type { Caller } from "./caller";
-import { GroupError, Retry } from "./errors";
+import { isRefusal } from "./errors";
 import { NODES, objectName } from "./places";
-import { MAX_EVENTS } from "./recorder";
 import type { Report } from "./report";
 
 /** Long enough for a replica to give up on its peers, and to say so. */
@@ -21,8 +19,7 @@ export function reports(caller: Caller): Promise<(Report & { reachable: boolean 
         return { reachable: true, ...report };
       } catch (error) {
         const { cause = error } = error as Error;
-        const reachable = cause instanceof GroupError || cause instanceof Retry;
-        return { reachable, problems: [reason(cause)] };
+        return { reachable: isRefusal(cause), problems: [reason(cause)] };
       }
     }),
   );
@@ -53,22 +50,4 @@ export async function status(caller: Caller): Promise<api.GroupStatus> {
     problems: replicas.flatMap((r) => r.problems.map((text) => `replica ${r.node}: ${text}`)),
     replicas,
   };
-}
-
-export async function trace(caller: Caller): Promise<string> {
-  const timeoutMs = Math.min(caller.timeoutMs, ATTEMPT_MS);
-  const asked = NODES.map((node) => caller.operate(node, "trace", null, { timeoutMs }));
-  const lists = await Promise.all(asked.map((list) => list.catch(() => [])));
-  // Begin where every replica's record is complete, so that messages have both of their ends.
-  const start = Math.max(...lists.map((list) => (list.length < MAX_EVENTS ? 0 : list[0]!.at)));
-  const lines = lists.flatMap((list) =>
-    list
-      .filter(({ at }) => at >= start)
-      .map((fields, event) => JSON.stringify({ event, ...fields })),
-  );
-  if (!lines.length) {
-    await Promise.all(asked);
-    throw new GroupError("refused", `group ${caller.name} has recorded no events yet`);
-  }
-  return encodeTrace(`${lines.join("\n")}\n`, lines.length - 1);
 }

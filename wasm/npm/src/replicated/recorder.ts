@@ -11,6 +11,10 @@ export interface TraceEvent {
   at: number;
   node: string;
   kind: string;
+  /** The ID and the recipient of a message. */
+  id?: number;
+  to?: string;
+  note?: string;
 }
 
 function label({ command }: Slot): string {
