@@ -94,10 +94,14 @@ worker:
 	@exec node native/examples/locks/worker/serve.js
 
 ## worker-project: copy the lock service and its Worker to the folder DIR, as a project of your own
+## worker-upgrade: replace the copy of Synod in the project at DIR with the one in this clone
+worker-project: mode :=
+worker-upgrade: mode := -upgrade
 # The shell reads the name from its environment, so that it may contain any character.
-worker-project: export PROJECT_DIR := $(value DIR)
-worker-project:
-	@go run ./native/examples/locks/internal/newproject "$$PROJECT_DIR"
+worker-project worker-upgrade: export PROJECT_DIR := $(value DIR)
+worker-project worker-upgrade:
+	@$(has_node) || { echo "Install Node 20 or later, and npm, first."; exit 1; }
+	@go run ./native/examples/locks/internal/newproject $(mode) -- "$$PROJECT_DIR"
 
 ## quick: lint and test only what differs from main, or from the commit BASE
 quick: playground/node_modules/.package-lock.json
@@ -319,6 +323,11 @@ mutants-sim:
 firefox: bin/page.zip
 	.ci/setup firefox
 	SYNOD_SOAK=1 $(built) go test -count=1 -run InFirefox ./playground/tests
+
+## worker-journey: create, clone, serve, test and upgrade a Worker project, and try wrangler on it
+worker-journey:
+	.ci/setup node
+	$(long) go test -count=1 -v -timeout 30m -run WorkerProject ./.ci/repository
 
 ## programs: install kube-apiserver, Patroni, HAProxy and h2spec, and run them against a cluster
 programs: bin/synod

@@ -3,109 +3,19 @@
 package repository_test
 
 import (
-	"bufio"
-	"context"
 	"net"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/core/trace"
 )
-
-// freshClone copies the tracked files to a folder whose path has a space and an apostrophe.
-func freshClone(t *testing.T) string {
-	tracked, err := testenv.TrackedFiles(repoRoot)
-	if err != nil {
-		testenv.Missing(t, "git cannot list the tracked files: %v", err)
-	}
-	clone := filepath.Join(t.TempDir(), "Ann's work", "synod")
-	for name := range tracked {
-		content := testenv.ReadFile(t, filepath.Join(repoRoot, name))
-		testenv.WriteFile(t, filepath.Join(clone, name), content)
-	}
-	return clone
-}
-
-// A terminal runs a reader's commands in a folder, with the Worker on a free port.
-type terminal struct {
-	t    *testing.T
-	dir  string
-	port string
-}
-
-func (term terminal) command(ctx context.Context, script string) *exec.Cmd {
-	script = strings.ReplaceAll(script, ":8787", ":"+term.port)
-	c := exec.CommandContext(ctx, "bash", "-ec", script)
-	c.Dir = term.dir
-	c.Env = append(c.Environ(), "PORT="+term.port, "ADMIN_SECRET=")
-	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
-	return c
-}
-
-// try runs commands that end by themselves, and returns their output.
-func (term terminal) try(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(term.t.Context(), 2*time.Minute)
-	defer cancel()
-	output, err := term.command(ctx, script).CombinedOutput()
-	return string(output), err
-}
-
-func (term terminal) run(script string) string {
-	term.t.Helper()
-	output, err := term.try(script)
-	require.NoError(term.t, err, output)
-	return output
-}
-
-func (term terminal) fail(script string) string {
-	term.t.Helper()
-	output, err := term.try(script)
-	require.Error(term.t, err, output)
-	return output
-}
-
-// serve runs commands until they print the Worker's address. It returns a function that sends a
-// signal to all their processes, as Ctrl-C does, and returns their output when they have ended.
-func (term terminal) serve(script string) (stop func(syscall.Signal) string) {
-	t := term.t
-	t.Helper()
-	c := term.command(t.Context(), script)
-	reader, writer, err := os.Pipe()
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = reader.Close() })
-	c.Stdout = writer
-	c.Stderr = writer
-	require.NoError(t, c.Start())
-	require.NoError(t, writer.Close())
-
-	var output strings.Builder
-	lines := bufio.NewScanner(reader)
-	for !strings.Contains(output.String(), "Serving at http://127.0.0.1:"+term.port) {
-		require.True(t, lines.Scan(), "the server has ended:\n%s", &output)
-		output.WriteString(lines.Text() + "\n")
-	}
-
-	return func(signal syscall.Signal) string {
-		require.NoError(t, syscall.Kill(-c.Process.Pid, signal))
-		// The pipe stays open as long as any of the processes lives.
-		require.NoError(t, reader.SetReadDeadline(time.Now().Add(time.Minute)))
-		for lines.Scan() {
-			output.WriteString(lines.Text() + "\n")
-		}
-		require.NoError(t, lines.Err(), output.String())
-		_ = c.Wait() // It reports the signal.
-		return output.String()
-	}
-}
 
 func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	testenv.Slow(t)
@@ -139,12 +49,17 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	require.Equal(t, "404", term.run(statusOf+"-X POST 127.0.0.1:8787/steal/printer/bob"))
 	requireAdminRoutesRefuse(term, "", "Bearer ", "Bearer undefined", "Bearer null")
 
+	t.Log("The group goes on without its leader.")
+	requireOutageIsSurvived(term, section)
+
 	t.Log("A second server must not share the storage.")
 	require.Contains(t, term.fail("PORT="+testenv.FreePort(t)+" "+serveExample), "already running")
 
 	t.Log("The lock survives Ctrl-C and a crash.")
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
-		require.NotContains(t, stop(signal), "Cannot serve")
+		output := stop(signal)
+		require.NotContains(t, output, "Cannot serve")
+		require.Contains(t, output, "ADMIN_SECRET="+term.run("cat "+exampleSecret))
 		stop = term.serve(serveExample)
 		require.Equal(t, answer, term.run("curl -s 127.0.0.1:8787/lock/printer"))
 	}
@@ -155,10 +70,9 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	require.Equal(t, "free\n", term.run("curl -s 127.0.0.1:8787/lock/printer"))
 	stop(syscall.SIGINT)
 	term.dir = filepath.Join(term.dir, "../myservice")
-	machine := filepath.Join(term.dir, "locks/locks.go")
-	code := strings.Replace(string(testenv.ReadFile(t, machine)), "held by", "taken by", 1)
-	testenv.WriteFile(t, machine, []byte(code))
-	stop = term.serve("ADMIN_SECRET=right npm start")
+	term.replace("internal/locks/locks.go", "held by", "taken by")
+	addSecretsAndJavaScript(term)
+	stop = term.serve("ADMIN_SECRET=right FROM_SHELL=shell UNNAMED=x npm start")
 	require.Equal(t, strings.ReplaceAll(answer+answer, "held", "taken"), term.run(askTwice))
 
 	t.Log("Only the secret opens the admin routes.")
@@ -167,7 +81,73 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	require.Equal(t, "200", term.run(admin+"export"))
 	require.Equal(t, "400", term.run(admin+"recover -d nonsense"))
 	require.Equal(t, "404", term.run(admin+"nonsense"))
-	stop(syscall.SIGINT)
+	require.Equal(t, "200", term.run(admin+"status"))
+	require.Equal(t, "400", term.run(admin+"cut -d 3"))
+	require.Equal(t, "400", term.run(admin+"reconnect -d leader"))
+	require.Equal(t, "405", term.run(admin+"cut"))
+
+	t.Log("The user's secrets and files reach the Worker, and a missing secret is named.")
+	require.JSONEq(t, `{"text": "hello", "values": ["é \"#1\"", "shell", {"n": 1}, null], "count": 5}`,
+		term.run("curl -s 127.0.0.1:8787/mine"))
+	output := stop(syscall.SIGINT)
+	require.Regexp(t, `FORGOTTEN is not set.*\.dev\.vars`, output)
+	require.Contains(t, output, `supports "kv_namespaces"`)
+	require.Equal(t, 2, strings.Count(output, "Warning"), output)
+	require.NotContains(t, output, "ADMIN_SECRET=")
+
+	t.Log("A mistake in JavaScript is reported with its file.")
+	term.run("rm lib/greeting.txt")
+	require.Regexp(t, `(?s)lib/mine\.js.*greeting\.txt`, term.fail("npm start"))
+}
+
+const exampleSecret = "native/examples/locks/worker/.workerd/secret.txt"
+
+// requireOutageIsSurvived runs the README's commands that cut off the leader, and reads their trace.
+func requireOutageIsSurvived(term terminal, section string) {
+	t := term.t
+	lastConsoleBlock := codeBlockPattern.FindString(section[strings.LastIndex(section, "```console"):])
+	typed, printed := guideToScript(t, lastConsoleBlock)
+	output := term.run(typed)
+	require.Regexp(t, outputPattern(printed), output)
+
+	lost := "R" + regexp.MustCompile(`replica (\d)`).FindStringSubmatch(output)[1]
+	lines, err := link.Decode("#s=" + regexp.MustCompile(`#t=(\S+)`).FindStringSubmatch(output)[1])
+	require.NoError(t, err)
+	reader := trace.NewReader()
+	reader.Take([]byte(lines))
+	reader.Finish()
+	require.Zero(t, reader.Skipped)
+
+	log := reader.Log
+	var leaders []string
+	for _, r := range log.Records {
+		require.False(t, r.Kind == trace.Send && log.Nodes[r.To] == lost, "a message is in flight")
+		if r.Kind == trace.Lead {
+			leaders = append(leaders, log.Nodes[r.Node])
+		}
+	}
+	require.NotEmpty(t, leaders)
+	require.NotContains(t, leaders, lost)
+	last := log.Records[len(log.Records)-1]
+	require.Equal(t, lost, log.Nodes[last.Node])
+	require.Contains(t, log.Names.Text(last.Note), "did not answer")
+}
+
+// addSecretsAndJavaScript gives a project the route /mine, which returns what the user has added.
+func addSecretsAndJavaScript(term terminal) {
+	term.write(".dev.vars", `FROM_FILE='é "#1"'`)
+	term.write("lib/greeting.txt", "hello")
+	term.write("lib/mine.js", `import text from "./greeting.txt";
+		export function mine(env) {
+			const { FROM_SHELL } = env;
+			const values = [env.FROM_FILE, FROM_SHELL, env.FROM_TOML, env.FORGOTTEN];
+			return Response.json({ text, values, count: Object.keys(env).length });
+		}`)
+	term.replace("worker.js", "import machine", `import { mine } from "./lib/mine.js"; import machine`)
+	term.replace("worker.js", "return service.fetch",
+		`if (request.url.endsWith("/mine")) return mine(env); return service.fetch`)
+	term.replace("wrangler.toml", "[build]",
+		"vars = { FROM_TOML = { n = 1 } }\nkv_namespaces = []\n[build]")
 }
 
 // statusOf begins a command that prints only the status of a response.
@@ -176,7 +156,7 @@ const statusOf = "curl -s -o /dev/null -w '%{http_code}' "
 func requireAdminRoutesRefuse(term terminal, authorizations ...string) {
 	for _, authorization := range authorizations {
 		for _, route := range []string{"problems", "export", "export -d {}", "import -d {}",
-			"read -d printer", "recover -d {}"} {
+			"read -d printer", "recover -d {}", "status", "trace", "cut -d 0", "reconnect -d 0"} {
 			command := statusOf + "-H 'Authorization: " + authorization + "' " +
 				"127.0.0.1:8787/admin/main/" + route
 			require.Equal(term.t, "403", term.run(command), command)

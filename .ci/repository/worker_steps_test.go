@@ -3,7 +3,6 @@
 package repository_test
 
 import (
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,11 +13,13 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// secondTerminal defines the steps that the guides for Workers give in prose.
-const secondTerminal = "```sh\n" + `# terminal.sh
-export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true CLOUDFLARE_CF_FETCH_ENABLED=false
+// quietWrangler turns off wrangler's telemetry, its check for updates, and its other requests.
+const quietWrangler = `export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true CLOUDFLARE_CF_FETCH_ENABLED=false
 export WRANGLER_SEND_ERROR_REPORTS=false
-address=127.0.0.1:8787
+`
+
+// secondTerminal defines the steps that the guides for Workers give in prose.
+const secondTerminal = "```sh\n# terminal.sh\n" + quietWrangler + `address=127.0.0.1:8787
 serving() { curl -so /dev/null $address; }
 await() { pid=$!; until serving; do kill -0 $pid; sleep 1; done; }
 start() { PORT=${address#*:} npm start >&2 < /dev/null & await; }
@@ -34,7 +35,7 @@ replace() {
 // proseSteps translates the instructions in a guide's prose into calls of those functions.
 var proseSteps = map[string]string{
 	"`npx wrangler (dev.*?)`":                  "$1",
-	"`(\\w+=\\w+ )?npm start`":                 "${1}start",
+	"[Rr]un `npm start`":                       "start",
 	"Stop the server":                          "stop",
 	"In `(.*?)`, replace `(.*?)` with `(.*?)`": "replace '$1' '$2' '$3'",
 }
@@ -57,17 +58,12 @@ func TestGoWorkerTutorialWorksAsWritten(t *testing.T) {
 	// Only the last step may need the newer Node.
 	guide := goGuideIn(t, "wasm/docs/go.md")
 	guide = insertBefore(t, guide, "npm ci", `PATH="$SYNOD/bin/node/bin:$PATH"`)
-	// The replica that has lost its storage takes a moment to vote again.
+	// A replica that was cut off or restarted takes a moment to catch up.
 	guide = insertBefore(t, guide, "admin 127.0.0.1:8787/admin/main/problems",
 		`until [ "$(admin 127.0.0.1:8787/admin/main/problems)" = '[]' ]; do sleep 1; done`)
-	guide = insertBefore(t, guide, "find .workerd", countObjects(3))
-	guide = strings.Replace(guide, " -delete\n", " -delete\n$ "+countObjects(2)+"\n", 1)
+	// The playground is not started here, so its port must not be replaced with a free one.
+	guide = strings.ReplaceAll(guide, "127.0.0.1:2378/", "…:2378/")
 	runWorkerGuide(t, guide)
-}
-
-// countObjects returns a command that fails unless so many objects have a database.
-func countObjects(count int) string {
-	return fmt.Sprintf(`test $(ls .workerd/objects | grep -cE '^.{64}\.sqlite$') = %d`, count)
 }
 
 func TestCloudflareWorkerGuideWorksAsWritten(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -39,6 +40,21 @@ func newLockExample(t testing.TB) (dir string) {
 	return dir
 }
 
+// `make worker-journey` checks the same in the output of wrangler itself.
+func TestDeployedLockExampleImportsNothingOfALocalRun(t *testing.T) {
+	const example = root + "/native/examples/locks/worker/"
+	require.Contains(t, string(testenv.ReadFile(t, example+"wrangler.toml")), `main = "worker.js"`)
+	result := api.Build(api.BuildOptions{
+		EntryPoints: []string{example + "worker.js"},
+		Bundle:      true,
+		Metafile:    true,
+		External:    []string{packageName, "*.wasm", "*.mjs"},
+	})
+	require.Empty(t, result.Errors)
+	require.Contains(t, result.Metafile, "worker/admin.js")
+	require.NotContains(t, result.Metafile, "worker/local/")
+}
+
 // newGoTutorial is like newLockExample, but adds the second version from the tutorial for Go.
 // Package .ci/repository has the test that runs all the tutorial's commands.
 func newGoTutorial(t testing.TB) (dir string) {
@@ -48,7 +64,8 @@ func newGoTutorial(t testing.TB) (dir string) {
 	for _, m := range files.FindAllStringSubmatch(manual, -1) {
 		write(t, dir, m[1], m[2])
 	}
-	write(t, dir, "locks/verbs.go", `package locks; func init() { Verbs = append(Verbs, "steal") }`)
+	write(t, dir, "internal/locks/verbs.go",
+		`package locks; func init() { Verbs = append(Verbs, "steal") }`)
 	return dir
 }
 

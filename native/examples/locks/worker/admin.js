@@ -1,11 +1,19 @@
-// Serves /admin/GROUP/OPERATION, which checks, backs up and recovers a group. Every request needs
-// the secret ADMIN_SECRET as its bearer token. Without that secret, these routes are off.
+// Serves /admin/GROUP/OPERATION, which checks, traces, backs up and recovers a group. Every request
+// needs the secret ADMIN_SECRET as its bearer token. Without that secret, these routes are off.
 
 /** @typedef {import("@synodlab/synod/replicated").GroupClient} Client */
+
+/** The address of `make play`. The parameter `playground` of a trace names another. */
+const PLAYGROUND = "http://127.0.0.1:2378/";
 
 /** @type {Record<string, (group: Client, request: Request) => Promise<unknown>>} */
 const OPERATIONS = {
   "GET problems": async (group) => JSON.stringify((await group.status()).problems),
+  "GET status": async (group) => JSON.stringify(await group.status()),
+  "GET trace": (group, request) => {
+    const publicUrl = new URL(request.url).searchParams.get("playground") ?? PLAYGROUND;
+    return group.trace({ publicUrl });
+  },
   "GET export": (group) => group.export(),
   "POST export": async (group, request) => group.export(await request.json()),
   "POST import": async (group, request) => group.import(await request.text()),

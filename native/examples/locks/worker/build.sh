@@ -1,4 +1,4 @@
-# Builds the Worker's two Go programs, and Synod's npm package. Run it in this folder.
+# Builds the Worker's two Go programs, and installs Synod's npm package. Run it in this folder.
 set -eu
 export CGO_ENABLED=0
 
@@ -10,7 +10,10 @@ compile() { go build -trimpath -buildvcs=false -ldflags='-s -w' "$@"; }
 (export GOOS=wasip1 GOARCH=wasm && compile -buildmode=c-shared -o build/machine.wasm ./machine)
 
 # The package comes from the same version of Synod as the Go programs, so package.json omits it.
-synod=$(go list -m -f '{{.Dir}}' github.com/synodlab/synod)
-tarball=$(go -C "$synod" run ./wasm/npm -o "$PWD/build")
+tarball=$(go -C ../../../.. run ./wasm/npm -o "$PWD/build")
+rm -rf node_modules/@synodlab/synod
 mkdir -p node_modules/@synodlab/synod
 tar -xzf "$tarball" --strip-components 1 -C node_modules/@synodlab/synod
+
+# This only warns. Wrangler reports any error in the code itself.
+if [ "${WRANGLER_COMMAND:-}" = dev ]; then node local/unwatched.js || true; fi

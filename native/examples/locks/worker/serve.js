@@ -1,19 +1,25 @@
 // Builds the Worker, and serves it on loopback until Ctrl-C. It runs workerd without wrangler, so
 // Node 20 is enough, and nothing is sent to Cloudflare. The variable PORT selects another port.
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { bundle, goSources } from "./local/bundle.js";
+import { installPackages, load, run } from "./local/packages.js";
+import { readSettings, warnOfIgnoredSettings } from "./local/settings.js";
+import { collectVariables, madeUpSecret } from "./local/variables.js";
+import { configure } from "./local/workerd.js";
 
 const HOST = "127.0.0.1";
-/** The folder of the objects' storage, which config.capnp names too. */
+/** The folder of the objects' storage. */
 const STORAGE = ".workerd";
 /** Holds the process ID and the port of the server that uses the storage. */
 const OWNER_FILE = `${STORAGE}/server.txt`;
+/** Holds the made-up secret of the admin routes. */
+const SECRET_FILE = `${STORAGE}/secret.txt`;
 
 /** @param {string} text */
 function parsePort(text) {
@@ -66,48 +72,52 @@ async function checkAvailable(port) {
     );
 }
 
-/**
- * @param {string} program
- * @param {string[]} args
- */
-function run(program, ...args) {
-  const { status, error } = spawnSync(program, args, { stdio: "inherit" });
-  if (error) throw new Error(`cannot run ${program}: ${error.message}`);
-  if (status !== 0) throw new Error(`"${program} ${args.join(" ")}" failed`);
+/** Builds the Worker, and returns workerd's configuration, with any secret that it made up. */
+async function build() {
+  installPackages();
+  const settings = readSettings();
+
+  console.log("Building the Worker. The first build takes about two minutes on two cores.");
+  run("sh", "build.sh");
+  const { modules, sources } = await bundle(settings);
+
+  warnOfIgnoredSettings(settings);
+  const variables = collectVariables(settings, [...sources, ...goSources()]);
+  mkdirSync(STORAGE, { recursive: true });
+  const madeUp = variables.ADMIN_SECRET ? undefined : madeUpSecret(SECRET_FILE);
+  variables.ADMIN_SECRET ||= madeUp;
+  return { ...configure(settings, modules, variables, STORAGE), madeUp };
 }
 
 /**
- * Returns the path of workerd, and installs it if it is missing.
- * @returns {string}
+ * @param {number} port
+ * @param {string | undefined} madeUp
  */
-function installWorkerd() {
-  // npm writes this file last, so an interrupted installation is repeated.
-  if (!existsSync("node_modules/.package-lock.json")) {
-    console.log("Installing workerd, which is Cloudflare's runtime, with npm.");
-    // This leaves out wrangler, which is large and needs a newer Node.
-    const quiet = ["--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error"];
-    run("npm", "install", "--omit=dev", "--no-save", "--ignore-scripts", ...quiet);
-  }
-  // The package selects the executable for this system and processor.
-  return createRequire(import.meta.url)("workerd").default;
+function announce(port, madeUp) {
+  console.log(`The objects keep their data in ${resolve(STORAGE)}.`);
+  // A secret of your own is never printed.
+  if (madeUp) console.log(`The admin routes need this made-up secret: ADMIN_SECRET=${madeUp}`);
+  console.log(`Serving at http://${HOST}:${port} until you press Ctrl-C.`);
 }
 
 /**
  * Runs workerd until it exits or this process gets a signal.
- * @param {string} workerd
+ * @param {Awaited<ReturnType<typeof build>>} config
  * @param {number} port
  */
-async function serve(workerd, port) {
-  mkdirSync(STORAGE, { recursive: true });
-  const args = ["serve", "config.capnp", `--socket-addr=http=${HOST}:${port}`, "--control-fd=3"];
-  const server = spawn(workerd, args, { stdio: ["ignore", "inherit", "inherit", "pipe"] });
+async function serve({ file, env, madeUp }, port) {
+  const args = ["serve", file, `--socket-addr=http=${HOST}:${port}`, "--control-fd=3"];
+  // The package selects the executable for this system and processor.
+  const server = spawn(String(load("workerd").default), args, {
+    env: { ...process.env, ...env },
+    stdio: ["ignore", "inherit", "inherit", "pipe"],
+  });
 
   // workerd writes to the control descriptor when it listens.
   server.stdio[3]?.once("data", () => {
     writeFileSync(OWNER_FILE, `${server.pid} ${port}`);
     server.once("exit", () => rmSync(OWNER_FILE, { force: true }));
-    console.log(`The objects keep their data in ${resolve(STORAGE)}.`);
-    console.log(`Serving at http://${HOST}:${port} until you press Ctrl-C.`);
+    announce(port, madeUp);
   });
 
   // On SIGTERM, workerd would wait for its connections. Every acknowledged command is on disk.
@@ -123,14 +133,11 @@ try {
   process.chdir(fileURLToPath(new URL(".", import.meta.url)));
   const port = parsePort(process.env.PORT || "8787");
   await checkAvailable(port);
-  const workerd = installWorkerd();
-
-  console.log("Building the Worker. The first build takes about two minutes on two cores.");
-  run("sh", "build.sh");
+  const config = await build();
 
   // Another server may have started during the build.
   await checkAvailable(port);
-  await serve(workerd, port);
+  await serve(config, port);
 } catch (error) {
   console.error(`Cannot serve the Worker: ${Object(error).message}`);
   process.exitCode = 1;

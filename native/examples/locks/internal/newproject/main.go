@@ -1,60 +1,61 @@
-// Newproject copies the lock service and its Worker to a folder, as a Go module of its own. It never
-// overwrites a file. `make worker-project` runs it in the repository's root.
+// Newproject copies the lock service and its Worker to a folder, as a Go module that carries its own
+// copy of Synod. It never overwrites a file. With -upgrade, it replaces an existing project's copy of
+// Synod instead. `make worker-project` and `make worker-upgrade` run it in the repository's root.
 //
-//	go run ./native/examples/locks/internal/newproject FOLDER
+//	go run ./native/examples/locks/internal/newproject [-upgrade] FOLDER
 package main
 
 import (
+	"context"
 	"errors"
+	"flag"
 	"fmt"
-	"io/fs"
-	"maps"
 	"os"
-	"os/exec"
+	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
+	"syscall"
+
+	"github.com/synodlab/synod/core/release"
 )
 
 func main() {
-	if len(os.Args) != 2 || os.Args[1] == "" {
-		fmt.Fprintln(os.Stderr, "Name the project's folder, as in: make worker-project DIR=../myservice")
+	upgrading := flag.Bool("upgrade", false, "replace the copy of Synod in an existing project")
+	flag.Parse()
+	action, verb, target := create, "create", "worker-project"
+	if *upgrading {
+		action, verb, target = upgrade, "upgrade", "worker-upgrade"
+	}
+
+	if flag.NArg() != 1 || flag.Arg(0) == "" {
+		fmt.Fprintf(os.Stderr, "Name the project's folder, as in: make %s DIR=../myservice\n", target)
 		os.Exit(2)
 	}
-	if err := run(os.Args[1]); err != nil {
-		fmt.Fprintln(os.Stderr, "Cannot create the project:", err)
+	if err := run(action, flag.Arg(0)); err != nil {
+		fmt.Fprintf(os.Stderr, "Cannot %s the project: %v\n", verb, err)
 		os.Exit(1)
 	}
 }
 
-func run(folder string) error {
+func run(action func(context.Context, clone, string) error, folder string) error {
 	dir, err := absolutePath(folder)
 	if err != nil {
 		return err
 	}
-	clone, err := os.Getwd()
+	root, err := os.Getwd()
 	if err != nil {
 		return err
 	}
 
-	files, err := projectFiles(clone)
-	if err != nil {
-		return err
+	// A signal stops the slow preparations, but not the last steps, which change the project.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM,
+		syscall.SIGHUP)
+	defer stop()
+	err = action(ctx, clone{dir: root, release: release.Version}, dir)
+	if err != nil && ctx.Err() != nil {
+		return errors.New("the command was interrupted; run it again")
 	}
-	if err := writeNewFiles(dir, files); err != nil {
-		return err
-	}
-
-	tidy := exec.Command("go", "mod", "tidy")
-	tidy.Dir = dir
-	if output, err := tidy.CombinedOutput(); err != nil {
-		return fmt.Errorf("the files are in %s, but `go mod tidy` failed; run it there again: %w\n%s",
-			dir, err, output)
-	}
-
-	fmt.Printf("Created the project in %s.\n", dir)
-	fmt.Println("Run `npm start` there to serve it. Its state machine is locks/locks.go.")
-	return nil
+	return err
 }
 
 // absolutePath also expands a leading tilde, which zsh leaves alone in an argument like DIR=~/a.
@@ -67,42 +68,4 @@ func absolutePath(folder string) (string, error) {
 		folder = home + folder[1:]
 	}
 	return filepath.Abs(folder)
-}
-
-// writeNewFiles writes files to dir. It writes none if any of them exists.
-func writeNewFiles(dir string, files map[string][]byte) error {
-	names := slices.Sorted(maps.Keys(files))
-
-	var existing []string
-	for _, name := range names {
-		_, err := os.Lstat(filepath.Join(dir, name))
-		if err == nil {
-			existing = append(existing, name)
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	if len(existing) > 0 {
-		return fmt.Errorf("%s already has %s; nothing was written, so choose another folder",
-			dir, strings.Join(existing, ", "))
-	}
-
-	for _, name := range names {
-		if err := writeNewFile(filepath.Join(dir, name), files[name]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func writeNewFile(name string, content []byte) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o777); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	return errors.Join(err, f.Close())
 }

@@ -2,9 +2,11 @@ package main
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +18,8 @@ import (
 func init() { testenv.DisableCache() }
 
 const root = "../../../../.."
+
+var realClone = clone{dir: root, release: "1.2.3"}
 
 func TestProjectHasEveryFileOfTheMachineAndTheWorker(t *testing.T) {
 	tracked, err := testenv.TrackedFiles(root)
@@ -34,23 +38,25 @@ func TestProjectHasEveryFileOfTheMachineAndTheWorker(t *testing.T) {
 	require.ElementsMatch(t, want, copiedFiles)
 }
 
-func TestProjectRefersOnlyToItsOwnCopyOfTheMachine(t *testing.T) {
-	files, err := projectFiles(root)
+func TestProjectRefersOnlyToItsOwnFiles(t *testing.T) {
+	files, err := projectFiles(realClone)
 	require.NoError(t, err)
 	for name, content := range files {
-		require.NotContains(t, string(content), "internal/locks", name)
+		require.NotContains(t, string(content), exampleDir, name)
+		require.NotContains(t, string(content), "../", name)
 	}
-	require.Contains(t, string(files["machine/main.go"]), `"myservice/locks"`)
-	require.Contains(t, string(files["wrangler.toml"]), `watch_dir = ["locks",`)
+	require.Contains(t, string(files["machine/main.go"]), `"myservice/internal/locks"`)
+	require.Contains(t, string(files["wrangler.toml"]), `watch_dir = ["internal",`)
 }
 
 func TestNothingIsWrittenIfAnyFileExists(t *testing.T) {
-	files, err := projectFiles(root)
+	files, err := projectFiles(realClone)
 	require.NoError(t, err)
+	files[carriedDir] = nil
 	for name := range files {
 		dir := t.TempDir()
 		testenv.WriteFile(t, filepath.Join(dir, name), []byte("mine"))
-		require.ErrorContains(t, writeNewFiles(dir, files), "already has "+name)
+		require.ErrorContains(t, create(t.Context(), realClone, dir), "already has "+name)
 		require.Equal(t, map[string]string{name: "mine"}, readTree(t, dir))
 	}
 }
@@ -58,9 +64,30 @@ func TestNothingIsWrittenIfAnyFileExists(t *testing.T) {
 func TestOtherFilesInTheFolderAreKept(t *testing.T) {
 	dir := t.TempDir()
 	testenv.WriteFile(t, filepath.Join(dir, "locks/notes.txt"), []byte("mine"))
-	require.NoError(t, writeNewFiles(dir, map[string][]byte{"locks/locks.go": []byte("new")}))
+	require.NoError(t, tree{"locks/locks.go": []byte("new")}.write(dir))
 	want := map[string]string{"locks/notes.txt": "mine", "locks/locks.go": "new"}
 	require.Equal(t, want, readTree(t, dir))
+}
+
+func TestCopyHasOnlyWhatTheExampleImports(t *testing.T) {
+	testenv.Slow(t)
+	packages, err := realClone.addPackages(t.Context(), tree{}, basePackages)
+	require.NoError(t, err)
+
+	// The go command finds the imports independently.
+	imported := map[string]bool{}
+	for _, platform := range platforms {
+		listed, err := runGo(t.Context(), root, platform, "list", "-e", "-deps", "-test",
+			"./"+exampleDir+"/internal/locks", "./"+exampleDir+"/worker/handler",
+			"./"+exampleDir+"/worker/machine")
+		require.NoError(t, err)
+		for _, name := range strings.Fields(listed) {
+			if strings.HasPrefix(name, synodModule) && !strings.Contains(name, exampleDir) {
+				imported[name] = true
+			}
+		}
+	}
+	require.Equal(t, slices.Sorted(maps.Keys(imported)), packages)
 }
 
 func TestLeadingTildeMeansTheHomeFolder(t *testing.T) {

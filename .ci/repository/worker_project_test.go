@@ -1,0 +1,171 @@
+//go:build unix
+
+package repository_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/release"
+)
+
+const (
+	commitAll = "git init -q && git add -A && " +
+		"git -c user.name=test -c user.email=test@example.invalid -c commit.gpgsign=false commit -qm test"
+	takeLock   = "curl -s -X POST 127.0.0.1:8787/lock/printer/alice"
+	readLock   = "curl -s 127.0.0.1:8787/lock/printer"
+	lockIsHeld = "held by alice with token 1\n"
+)
+
+// in returns a terminal in another folder, whose path is relative to this one's.
+func (term terminal) in(folder string) terminal {
+	term.dir = filepath.Join(term.dir, folder)
+	return term
+}
+
+// ask serves the project with `npm start` for as long as one command takes.
+func (term terminal) ask(command string) string {
+	term.t.Helper()
+	stop := term.serve("npm start")
+	defer stop(syscall.SIGINT)
+	return term.run(command)
+}
+
+// requireUpgradeKeptUserFiles checks that git reports changes only where an upgrade may make them.
+func (term terminal) requireUpgradeKeptUserFiles() {
+	changes := term.run("git status --porcelain --untracked-files=all")
+	require.NotEmpty(term.t, changes)
+	for line := range strings.Lines(changes) {
+		require.Regexp(term.t, `^.. (go\.mod\n|go\.sum\n|third_party/synod/)`, line)
+	}
+}
+
+// wranglerSetup returns commands that select a Node for wrangler, and keep wrangler offline.
+func wranglerSetup(t *testing.T) string {
+	folder, err := filepath.Abs(repoRoot + "/bin/node/bin")
+	require.NoError(t, err)
+	require.FileExists(t, folder+"/node", "run .ci/setup node")
+	quoted := "'" + strings.ReplaceAll(folder, "'", `'\''`) + "'"
+	return "PATH=" + quoted + ":$PATH\n" + quietWrangler
+}
+
+func TestWorkerProjectWorksWithoutTheCloneAndIsUpgraded(t *testing.T) {
+	testenv.Soak(t) // npm downloads wrangler for it.
+	t.Parallel()
+	wrangler := wranglerSetup(t)
+	top := terminal{t: t, dir: filepath.Dir(freshClone(t)), port: testenv.FreePort(t)}
+
+	t.Log("The project is created, committed and cloned. Synod's clone moves away.")
+	top.in("synod").run(commitAll + " && make worker-project DIR=../original")
+	top.write("original/.git/info/exclude", "*.tgz\ncore\n")
+	top.in("original").run(commitAll)
+	top.run("git clone -q original colleague/service && rm -rf original && mv synod moved")
+	project, clone := top.in("colleague/service"), top.in("moved")
+	require.Contains(t, project.run("cat third_party/synod/version.json"),
+		strings.TrimSpace(clone.run("git rev-parse HEAD")))
+
+	t.Log("It builds, serves and passes its tests, and none of that changes a file.")
+	require.Equal(t, lockIsHeld, project.ask(takeLock))
+	project.run("RSMTEST_SEEDS=1 go test ./internal/... && go mod tidy -diff")
+	require.Empty(t, project.run("git status --porcelain"))
+
+	t.Log("It gets a new Go dependency.")
+	const dependency = "github.com/tidwall/btree"
+	project.write("internal/locks/tree.go", "package locks\n\nimport _ \""+dependency+"\"\n")
+	project.run("go get " + dependency + "@" + requiredVersion(t, "go.mod", dependency))
+	project.run("go mod tidy && " + commitAll)
+
+	t.Log("Wrangler accepts it, and bundles the admin routes but not the switch.")
+	project.run(wrangler + "npm ci --silent && npx wrangler deploy --dry-run --outdir ../upload")
+	project.run("grep -q 'the admin routes are off' ../upload/worker.js")
+	project.run("grep -q 'by the local switch' local/outage.js")
+	require.Empty(t, project.fail("grep -rlE 'by the local switch|outage' ../upload"))
+
+	t.Log("A newer clone upgrades it, and it keeps its locks.")
+	clone.replace("core/release/release.go", release.Version, "99.0.0")
+	clone.write("wasm/durable/newer.go", "package durable\n\nconst Newer = true\n")
+	clone.run(commitAll + " && make worker-upgrade DIR=../colleague/service")
+	top.run("rm -rf moved")
+	project.requireUpgradeKeptUserFiles()
+	project.run("go doc github.com/synodlab/synod/wasm/durable.Newer && go mod tidy -diff")
+	require.Equal(t, lockIsHeld, project.ask(readLock))
+	require.Contains(t, project.run("cat node_modules/@synodlab/synod/package.json"), `"99.0.0"`)
+
+	requireWranglerDevNoticesPackages(project, wrangler)
+}
+
+func requireWranglerDevNoticesPackages(project terminal, wrangler string) {
+	t := project.t
+	stop := project.serve(wrangler +
+		"exec node_modules/.bin/wrangler dev --ip 127.0.0.1 --port $PORT --inspector-port 0")
+	awaitAnswer := func(want string) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			answer, _ := project.try(readLock)
+			return answer == want+"\n"
+		}, 5*time.Minute, time.Second, want)
+	}
+	awaitAnswer("free")
+
+	t.Log("`wrangler dev` has no switch.")
+	require.Contains(t, project.run("curl -s 127.0.0.1:8787/admin/main/cut -d 0"), "routes are off")
+
+	t.Log("It notices a renamed package, and later changes to that.")
+	project.run("mv internal/locks internal/seats")
+	project.replace("internal/seats/locks.go", `"free"`, `"vacant"`)
+	for _, program := range []string{"machine", "handler"} {
+		project.replace(program+"/main.go", "internal/locks", "internal/seats")
+	}
+	awaitAnswer("vacant")
+	project.replace("internal/seats/locks.go", `"vacant"`, `"empty"`)
+	awaitAnswer("empty")
+
+	t.Log("The build names a package and a JavaScript file that it does not watch.")
+	project.write("words/words.go", "package words\n\nconst Free = \"open\"\n")
+	project.write("auth.js", "console.log();\n")
+	project.replace("worker.js", "import machine", `import "./auth.js"; import machine`)
+	project.replace("internal/seats/locks.go", `"bytes"`, `"bytes"; "myservice/words"`)
+	project.replace("internal/seats/locks.go", `"empty"`, "words.Free")
+	awaitAnswer("open")
+	output := stop(syscall.SIGINT)
+	require.Contains(t, output, `ignores changes to "words"`)
+	require.Contains(t, output, `ignores changes to "auth.js"`)
+	require.NotRegexp(t, `ignores changes to "(internal|machine|handler|worker|admin|third)`, output)
+}
+
+// Release 0.11 is the only one whose projects take Synod from a clone.
+func TestWorkerProjectOfRelease011KeepsBuildingAndIsUpgraded(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	top := terminal{t: t, dir: filepath.Dir(freshClone(t)), port: testenv.FreePort(t)}
+	archive := filepath.Join(top.dir, "released.tar")
+	commit := testenv.Releases(t, "0.11")[0].Commit
+	output, err := exec.Command("git", "-C", repoRoot, "archive", "-o", archive, commit).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	require.NoError(t, os.Rename(top.in("synod").dir, top.in("current").dir))
+
+	top.run("mkdir synod && tar -xf released.tar -C synod")
+	top.in("synod").run("make worker-project DIR=../service")
+	project := top.in("service")
+	project.run(commitAll)
+	require.Equal(t, lockIsHeld, project.ask(takeLock))
+
+	t.Log("The clone is updated under the project.")
+	top.run("rm -rf synod && mv current synod")
+	require.Equal(t, lockIsHeld, project.ask(readLock))
+
+	t.Log("After an upgrade, the project no longer needs the clone.")
+	top.in("synod").run("make worker-upgrade DIR=../service")
+	top.run("rm -rf synod")
+	project.requireUpgradeKeptUserFiles()
+	require.Equal(t, lockIsHeld, project.ask(readLock))
+	project.run("RSMTEST_SEEDS=1 go test ./locks")
+}
