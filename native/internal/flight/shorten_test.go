@@ -49,6 +49,17 @@ func TestRepetitionsAreFoldedBeforeAnythingIsOmitted(t *testing.T) {
 	}, c.account(0)[1:])
 }
 
+func TestFoldedPausesOfTheLeaderGiveTheTimeWithoutIt(t *testing.T) {
+	c := newScriptedCluster()
+	for range 30 {
+		c.run(time.Second)
+		c.pause(1, 700*time.Millisecond)
+	}
+	c.run(time.Second)
+	require.Contains(t, c.accountText(),
+		"Node 1, the leader, pauses 30 times from here to 10:09:50.3. There is no working leader for 23.2 s of that time.")
+}
+
 func TestOnlyOutageIsListedAmongHarmlessRestarts(t *testing.T) {
 	c := newScriptedCluster()
 	c.restartRepeatedly(3, 4)

@@ -57,7 +57,7 @@ func repetitions(facts []*fact) (groups [][]*fact) {
 }
 
 // fold returns one fact for a group of repetitions.
-func fold(group []*fact) *fact {
+func (h *History) fold(group []*fact) *fact {
 	first := group[0]
 	f := &fact{
 		at:        first.at,
@@ -84,6 +84,11 @@ func fold(group []*fact) *fact {
 		f.isFault = f.isFault || member.isFault
 		f.isCritical = f.isCritical || member.isCritical
 		f.beginsIncident = f.beginsIncident || member.beginsIncident
+	}
+
+	// The faults of a leader have caused outages, which would otherwise have no line.
+	if f.isInterruption() && slices.Contains(f.nodes, f.leader) {
+		f.closing += h.leaderlessShare(span{f.at, f.by})
 	}
 	return f
 }

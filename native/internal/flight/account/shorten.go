@@ -64,7 +64,7 @@ func (h *History) shorten(facts []*fact, limit int, period span) []*fact {
 
 	// These stay listed even if a folded line counts them too.
 	ofOutage := h.factsOfLongestOutage(facts, period)
-	facts = foldUntil(limit, facts, ofOutage)
+	facts = h.foldUntil(limit, facts, ofOutage)
 	if len(facts) <= limit {
 		return facts
 	}
@@ -85,7 +85,7 @@ func (h *History) shorten(facts []*fact, limit int, period span) []*fact {
 }
 
 // foldUntil folds the largest groups of repetitions, until at most limit facts are left.
-func foldUntil(limit int, facts []*fact, keep map[*fact]bool) []*fact {
+func (h *History) foldUntil(limit int, facts []*fact, keep map[*fact]bool) []*fact {
 	facts = slices.Clone(facts)
 	for _, group := range repetitions(facts) {
 		if len(facts) <= limit {
@@ -93,7 +93,7 @@ func foldUntil(limit int, facts []*fact, keep map[*fact]bool) []*fact {
 		}
 		isFolded := setOf(group)
 		facts = slices.DeleteFunc(facts, func(f *fact) bool { return isFolded[f] && !keep[f] })
-		facts = insertByTime(facts, fold(group))
+		facts = insertByTime(facts, h.fold(group))
 	}
 	return facts
 }
@@ -199,11 +199,18 @@ func (h *History) omission(omitted []*fact, listed map[*fact]bool) *fact {
 	if names := criticalNames(counted); len(names) > 0 {
 		summary.singular += ". The reports include " + listText(names)
 	}
-	total := h.timeWithoutLeader(span{summary.at, summary.by})
-	if total.length() > h.patience && total.text() != "" {
-		summary.singular += ". There is no working leader for " + total.text() + " of that time"
-	}
+	summary.singular += h.leaderlessShare(span{summary.at, summary.by})
 	return summary
+}
+
+// leaderlessShare returns a further sentence for a line that sums up a span, or "" if a leader
+// worked for nearly all of it.
+func (h *History) leaderlessShare(during span) string {
+	total := h.timeWithoutLeader(during)
+	if total.length() <= h.patience || total.text() == "" {
+		return ""
+	}
+	return ". There is no working leader for " + total.text() + " of that time"
 }
 
 func countFacts(facts []*fact) string {
