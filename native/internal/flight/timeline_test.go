@@ -41,12 +41,24 @@ func TestTimelineShowsAnOutageWithItsCause(t *testing.T) {
 	require.Equal(t, []string{
 		"cluster: no working leader for 6.5 s, from 10:09:10.0",
 		"cluster: no quorum for 6.0 s, from 10:09:10.0",
-		"node 1: leads at times, for 21.9 s in all",
+		"node 1: leads at times, for 21.9 s in all, from 10:09:00.1 until the end",
 		"node 1: down for 6.0 s, from 10:09:10.0",
-		"node 1: unheard by node 3 for 3.0 s, from 10:09:25.5 to the end",
+		"node 1: unheard by node 3 for 3.0 s, from 10:09:25.5 until the end",
 		"node 2: down for 6.0 s, from 10:09:10.0",
-		"node 3: disk_full for 4.0 s, from 10:09:21.5",
+		"node 3: disk_full for 4.0 s, from 10:09:21.5 (critical: the disk is full: this node cannot write its log or vote)",
 	}, captionsOf(c.timeline(t)))
+}
+
+func TestClusterLaneRepeatsOnlyTheLeadersCriticalConditions(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	c.suffer(1, health.MachineStuck, 7*time.Second)
+	c.suffer(2, health.DiskFull, 2*time.Second)
+	c.suffer(1, health.Overloaded, 2*time.Second)
+
+	cluster := c.timeline(t).Lanes[0]
+	require.Len(t, cluster.Rows, 2)
+	require.Equal(t, "machine_stuck at the leader for 7.0 s, from 10:09:05.0", cluster.Rows[1].Captions[0].Text)
 }
 
 func TestBriefFailoverHasABandInALongTrace(t *testing.T) {
@@ -73,12 +85,12 @@ func TestTimeWithoutARecordingIsUnknownButIdleTimeIsNot(t *testing.T) {
 	require.Equal(t, []string{"node 1: leads for the whole period"}, captionsOf(c.timeline(t)))
 
 	require.Equal(t, []string{
-		"node 1: not recorded for the whole period",
+		"node 1: recording missing for the whole period",
 		"node 1: seen to lead for the whole period",
 	}, captionsOf(c.timeline(t, 2, 3)))
 
 	c.withoutRecording(3, func() { c.run(20 * time.Second) })
-	require.Contains(t, captionsOf(c.timeline(t)), "node 3: not recorded for 20.0 s, from 10:12:20.0 to the end")
+	require.Contains(t, captionsOf(c.timeline(t)), "node 3: recording missing for 20.0 s, from 10:12:20.0 until the end")
 }
 
 func TestIdleLeaderIsNotShownToLeadAfterItsLastMark(t *testing.T) {
@@ -109,8 +121,8 @@ func TestTimelineHasNamesOfConditionsButNoDetails(t *testing.T) {
 	picture := c.timeline(t)
 	require.NotRegexp(t, "example|secret", picture.Encode())
 	require.Subset(t, captionsOf(picture), []string{
-		"cluster: alarm_nospace for the whole period",
-		"node 2: peer_refused for the whole period",
+		"cluster: alarm_nospace for the whole period (critical: alarm NOSPACE: writes are refused)",
+		"node 2: peer_refused for the whole period (warning: a connection between two nodes is refused)",
 		"node 3: its release records only some conditions",
 		"node 3: a health condition may last for the whole period",
 	})

@@ -218,7 +218,24 @@ func (v *accountView) checkBands(bands []band) string {
 			return "no band shows the line: " + line.Clock + " " + line.Text
 		}
 	}
+	for _, b := range bands {
+		if !v.isAnnounced(b) {
+			return "no line announces the band: " + b.String()
+		}
+	}
 	return v.checkPlainBars(bands)
+}
+
+// isAnnounced reports whether the account has a line for a band of a fault.
+func (v *accountView) isAnnounced(b band) bool {
+	kinds := []timeline.Kind{timeline.Down, timeline.Paused, timeline.Unheard, timeline.NoQuorum, timeline.Slow}
+	return !slices.Contains(kinds, b.Kind) || slices.ContainsFunc(v.lines, func(line account.Line) bool {
+		// A line may be much earlier, because it gives the earliest time of a death, or of a silence that
+		// another peer has noticed first.
+		isInTime := v.timeOf(line.At) <= b.around(b.to).to
+		isAboutIt := b.id == 0 || slices.ContainsFunc(line.Nodes, b.involves)
+		return line.Band == b.Kind && !line.EndsBand && isInTime && isAboutIt
+	})
 }
 
 func (v *accountView) isDrawn(line account.Line, bands []band) bool {

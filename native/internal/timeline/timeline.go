@@ -85,14 +85,14 @@ const (
 	Paused   Kind = "paused"    // the node's process exists, but does not run
 	Unheard  Kind = "unheard"   // some peers hear nothing from the node
 	Critical Kind = "critical"  // a health condition of that severity
-	Warning  Kind = "warning"   // any other health condition
+	Warning  Kind = "warning"   // any other health condition, or a hand-over
 	NoLeader Kind = "no-leader" // the cluster has no working leader
 	NoQuorum Kind = "no-quorum" // the cluster has no quorum, and so no working leader either
 	Slow     Kind = "slow"      // commands are slow to be chosen
 )
 
 // Legend explains the part of a lane's first row that has no band.
-const Legend = "A plain bar means that the node was recorded and running, or that the cluster had a leader. Times are in UTC."
+const Legend = "A plain bar means only that the node was running, or that the cluster had a leader. It does not show whether clients were served. Times are in UTC."
 
 // Encode returns the JSON that a trace stores.
 func (t *Timeline) Encode() string {

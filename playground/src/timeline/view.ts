@@ -16,8 +16,8 @@ import {
 
 /** The same text as timeline.Legend in Go. */
 const LEGEND =
-  "A plain bar means that the node was recorded and running, or that the cluster had a leader. " +
-  "Times are in UTC.";
+  "A plain bar means only that the node was running, or that the cluster had a leader. " +
+  "It does not show whether clients were served. Times are in UTC.";
 
 /** The kinds that timeline.css has a pattern for. */
 const KINDS = new Set([

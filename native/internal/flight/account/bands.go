@@ -22,6 +22,10 @@ type Band struct {
 	Condition string
 	// IsHearsay marks a band of the kind Leading that only the recordings of other nodes show.
 	IsHearsay bool
+	// IsPlanned marks the brief outage of a hand-over, and a node that is down after a shutdown.
+	IsPlanned bool
+	// IsOfLeader marks the copy of a leader's critical condition in the cluster's lane.
+	IsOfLeader bool
 	// Typical is the median time of the slow commands, in a band of the kind Slow.
 	Typical Time
 	// These say that the true span may be longer or shorter than the band.
@@ -59,6 +63,7 @@ func (h *History) Bands(since Time) []Band {
 	for _, id := range h.laneNodes(period) {
 		all = append(all, h.stateBands(id, period)...)
 	}
+	all = append(all, leaderConditionBands(all)...)
 
 	var clipped []Band
 	for _, b := range all {
@@ -101,7 +106,9 @@ func (h *History) laneNodes(period span) []uint8 {
 func (h *History) clusterBands(period span) (all []Band) {
 	known := slices.Clone(h.led)
 	for _, o := range h.certainOutages() {
-		all = append(all, outageBand(timeline.NoLeader, o))
+		b := outageBand(timeline.NoLeader, o)
+		b.IsPlanned = h.isHandOver(o)
+		all = append(all, b)
 		known = append(known, o.span)
 	}
 	for _, o := range h.quorumLosses() {
@@ -118,12 +125,45 @@ func (h *History) clusterBands(period span) (all []Band) {
 	return all
 }
 
+func (h *History) isHandOver(o outage) bool {
+	before := h.termAt(o.from)
+	after := h.termAt(o.to)
+	return before != nil && before != after && before.isHandedTo(after) && o.length() <= h.patience
+}
+
+// leaderConditionBands repeats the critical conditions of leaders in the cluster's lane, which would
+// otherwise look undisturbed while, for example, the leader's state machine hangs.
+func leaderConditionBands(bands []Band) (all []Band) {
+	terms := map[uint8][]span{}
+	for _, b := range bands {
+		if b.Kind == timeline.Leading {
+			terms[b.Node] = append(terms[b.Node], b.span())
+		}
+	}
+
+	for _, b := range bands {
+		if b.Kind != timeline.Critical {
+			continue
+		}
+		for _, term := range terms[b.Node] {
+			if common := term.clip(b.span()); common.length() >= minEpisode {
+				copied := newBand(0, timeline.Critical, common)
+				copied.Condition = b.Condition
+				copied.IsOfLeader = true
+				all = append(all, copied)
+			}
+		}
+	}
+	return all
+}
+
 // unknownBands returns the parts of a period that are not known.
 func (h *History) unknownBands(id uint8, period span, known spans) (all []Band) {
 	for _, s := range period.without(known) {
 		// Recordings begin and end between two heartbeats, and not at the same moment.
 		isAtOneEdge := (s.from == period.from) != (s.to == period.to)
-		if !isAtOneEdge || s.length() > h.patience {
+		precedesElection := id == 0 && len(h.terms) > 0 && h.terms[0].isDated && h.terms[0].from == s.to
+		if !isAtOneEdge || precedesElection || s.length() > h.patience {
 			all = append(all, newBand(id, timeline.Unknown, s))
 		}
 	}
@@ -194,6 +234,7 @@ func (n *node) absenceBands() (all []Band) {
 		case p.isKnownToEnd():
 			b := newBand(n.Node, timeline.Down, absence)
 			b.MayBeLonger = p.endsAt < p.endsBy
+			b.IsPlanned = p.ending == stopped && p.stopError == ""
 			all = append(all, b)
 		}
 	}

@@ -3,16 +3,18 @@ package account
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // This file writes the texts of a timeline.
 
 var namesByKind = map[timeline.Kind]string{
-	timeline.Unknown:  "not recorded",
+	timeline.Unknown:  "recording missing",
 	timeline.Leading:  "leads",
 	timeline.Down:     "down",
 	timeline.Paused:   "paused",
@@ -26,6 +28,8 @@ func (b *Band) name() string {
 	switch {
 	case b.Condition != "" && b.Kind == timeline.Unknown:
 		return b.Condition + " may last"
+	case b.IsOfLeader:
+		return b.Condition + " at the leader"
 	case b.Condition != "":
 		return b.Condition
 	case b.Kind == timeline.Unheard:
@@ -34,6 +38,10 @@ func (b *Band) name() string {
 		return "state unknown"
 	case b.IsHearsay:
 		return "seen to lead"
+	case b.IsPlanned && b.Kind == timeline.Down:
+		return "shut down"
+	case b.IsPlanned:
+		return "no leader during a hand-over"
 	}
 	return namesByKind[b.Kind]
 }
@@ -83,29 +91,60 @@ func (b *Band) coversAllOf(period span) bool {
 	return b.From <= period.from+margin && b.To >= period.to-margin
 }
 
-// caption sums up a series, and says when its longest band begins.
-func (s *series) caption(period span) string {
-	text := labelOf(s.name, s.bands, period)
-	clock := clockFor(period)
-	longest := slices.MaxFunc(s.bands, func(a, b Band) int { return byLength(a.span(), b.span()) })
-	lasts := s.bands[len(s.bands)-1].To >= period.to
-
-	switch {
-	case longest.coversAllOf(period):
-	case len(s.bands) == 1 && lasts:
-		text += ", from " + clock(longest.From) + " to the end"
-	case len(s.bands) == 1:
-		text += ", from " + clock(longest.From)
-	case s.kind() != timeline.Leading && longest.outage().text() != "":
-		text += "; the longest is " + longest.outage().text() + ", from " + clock(longest.From)
+// label returns the text on one band, or on several that are merged.
+func (s *series) label(run []Band, period span) string {
+	text := labelOf(s.name, run, period)
+	last := &run[len(run)-1]
+	if last.To >= period.to && last.Kind != timeline.Leading && !last.coversAllOf(period) {
+		text += ", until the end"
 	}
-	if len(s.bands) > 1 && lasts && s.kind() != timeline.Leading {
-		text += "; it lasts to the end"
+	return text
+}
+
+// caption sums up a series, and says when it begins and ends.
+func (s *series) caption(period span) string {
+	clock := clockFor(period)
+	first := &s.bands[0]
+	last := &s.bands[len(s.bands)-1]
+	longest := slices.MaxFunc(s.bands, func(a, b Band) int { return byLength(a.span(), b.span()) })
+
+	text := labelOf(s.name, s.bands, period)
+	switch {
+	case first.coversAllOf(period):
+	case last.To >= period.to:
+		text += ", from " + clock(first.From) + " until the end"
+	case len(s.bands) > 1:
+		text += ", from " + clock(first.From) + " to " + clock(last.To)
+	default:
+		text += ", from " + clock(first.From)
+	}
+
+	if length := longest.outage().text(); len(s.bands) > 1 && first.Kind != timeline.Leading && length != "" {
+		text += "; the longest is " + length
 	}
 	if longest.Typical > 0 {
 		text += "; they typically take " + durationText(longest.Typical)
 	}
+	if meaning := meaningOf(first); meaning != "" {
+		text += " (" + meaning + ")"
+	}
 	return text
+}
+
+// meaningOf explains a condition with the table's words, which contain no details of any cluster.
+func meaningOf(b *Band) string {
+	const maxBytes = 80
+	k := health.Name(b.Condition).Kind()
+	// The leader's own lane explains the copy of its condition.
+	if k.Name == "" || b.Kind == timeline.Unknown || b.IsOfLeader {
+		return ""
+	}
+
+	meaning := k.What
+	if end := strings.IndexAny(meaning, ":;,"); end >= 0 && len(meaning) > maxBytes {
+		meaning = meaning[:end]
+	}
+	return string(k.Severity) + ": " + meaning
 }
 
 // tickSteps lists the round intervals between the ticks of an axis. Longer ones are powers of two days.

@@ -133,8 +133,8 @@ func (h *History) draftLane(id uint8, bands []Band, period span, limit layoutLim
 
 // drawingOrder lists the kinds so that a fault is never drawn under a band of normal work.
 var drawingOrder = []timeline.Kind{
-	timeline.Leading, timeline.Unknown, timeline.NoLeader, timeline.NoQuorum, timeline.Slow,
-	timeline.Paused, timeline.Down, timeline.Unheard, timeline.Warning, timeline.Critical,
+	timeline.Leading, timeline.Unknown, timeline.Warning, timeline.NoLeader, timeline.NoQuorum,
+	timeline.Slow, timeline.Paused, timeline.Down, timeline.Unheard, timeline.Critical,
 }
 
 // seriesOf groups bands by their names, in the order of drawing.
@@ -155,7 +155,13 @@ func seriesOf(bands []Band) (all []*series) {
 	return all
 }
 
-func (s *series) kind() timeline.Kind { return s.bands[0].Kind }
+func (s *series) kind() timeline.Kind {
+	// A hand-over should not look like an outage.
+	if first := &s.bands[0]; first.Kind == timeline.NoLeader && first.IsPlanned {
+		return timeline.Warning
+	}
+	return s.bands[0].Kind
+}
 
 // unheardRows returns a row for each set of peers that miss a node.
 func unheardRows(bands []Band, limit int) (rows []draftRow) {
@@ -245,7 +251,7 @@ func (r draftRow) layOut(period span, gap Time) (row timeline.Row) {
 			band := timeline.Band{
 				Kind:  s.kind(),
 				From:  millisecondsInto(period, run[0].From),
-				Label: labelOf(s.name, run, period),
+				Label: s.label(run, period),
 			}
 			for _, b := range run {
 				band.To = max(band.To, millisecondsInto(period, min(b.To, period.to)))
