@@ -107,7 +107,7 @@ var (
 	errLogIdentityMismatch = errors.New(
 		"paxos: Replay: the log was written with a different node ID, incarnation, disk ID, cluster or limits")
 	errOutputNotDrained = errors.New(
-		"paxos: Replay: no space for the record; call Drain and Applied after each record")
+		"paxos: Replay: no space for the record; replay the newest snapshot first, and call Drain and Applied after each record")
 )
 
 // Open returns a replica with an empty state, or an error if c is invalid. It allocates all the
