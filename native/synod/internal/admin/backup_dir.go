@@ -137,7 +137,7 @@ func (d *backupDir) createPart(log io.Writer) (*os.File, error) {
 		if info, err := e.Info(); err != nil || d.started.Sub(info.ModTime()) < abandonedPartAge {
 			continue
 		}
-		if err := safefile.Remove(filepath.Join(d.path, e.Name())); err != nil {
+		if err := removeIfPresent(filepath.Join(d.path, e.Name())); err != nil {
 			fmt.Fprintln(log, "synod:", err)
 		}
 	}
@@ -215,13 +215,17 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 			continue
 		}
 		name := filepath.Join(d.path, old.name)
-		if failure := safefile.Remove(name); failure != nil {
+		if failure := removeIfPresent(name); failure != nil {
 			err = errors.Join(err, failure)
 		} else {
 			fmt.Fprintln(out, "deleted", name)
 		}
 	}
 
+	// A backup that comes back does no harm, and the next run deletes it again.
+	if failure := safefile.SyncDir(d.path); failure != nil {
+		fmt.Fprintln(out, "a power failure may bring deleted backups back:", failure)
+	}
 	if err != nil {
 		return fmt.Errorf("the new backup is complete, but an old one remains: %w", err)
 	}
@@ -242,4 +246,11 @@ func (d *backupDir) reportOtherClusters(out io.Writer, cluster uint64) {
 		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d, taking %s; remove those that you no longer need\n",
 			count, cli.FormatBytes(bytes))
 	}
+}
+
+func removeIfPresent(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
