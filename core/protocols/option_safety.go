@@ -12,6 +12,7 @@ var nonstandardPaxosOptions = [...]struct{ option, word string }{
 	{"tally", "messages"}, // it counts duplicate promises and votes
 	{"stale", "counted"},  // it counts promises for other numbers
 	{"count-nack", "yes"}, // it counts rejections
+	{"phase1", "skip"},    // it sends no prepares
 }
 
 // AsSpecified reports whether the options leave proposers and learners as they are in standard

@@ -18,7 +18,7 @@
 // at the top of a file describes the protocol, names the document that teaches it, and says how it
 // fails. An ID such as M-05 names a scenario that shows the failure; run it with "synod run M-05".
 // In a comment on a branch, the ID names the scenario that would go wrong without that branch. B-01
-// to B-62 are mistakes that implementers have made; core/scenario/library/pitfalls lists them.
+// to B-63 are mistakes that implementers have made; core/scenario/library/pitfalls lists them.
 //
 // All protocols share four files: executor.go has the code common to servers, client.go the client,
 // machine.go the state machines, and quorum.go the counting of majorities. words.go maps the terms

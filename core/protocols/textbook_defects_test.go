@@ -88,6 +88,8 @@ var defects = []struct{ id, options, steps, breaks string }{
 		"P1 proposes v1 with 1\nsync\ndeliver prepare P1 -> a2 a3\nrestart a2\n" +
 		"deliver promise a2 a3 -> P1\ndeliver accept P0 -> a1 a2\nsync\n" +
 		"deliver accept P1 -> a2 a3\n", "chosen-once promise"},
+	{"B-63", "phase1=skip", defectNodes + "P0 proposes v0 with 0\ndeliver accept P0 -> a1 a2\n" +
+		"P1 proposes v1 with 1\ndeliver accept P1 -> a2 a3\n", "chosen-once safe-proposal"},
 }
 
 func TestEachInjectedPaxosBugCausesAViolation(t *testing.T) {
@@ -135,6 +137,21 @@ func TestAnsweringAPrepareBelowThePromisedBallotIsSafe(t *testing.T) { // T-06
 	v, err := scenario.RunFile(mustParse(t, "T-06", text), scenario.Choice{})
 	require.NoError(t, err)
 	require.True(t, v.Passed)
+}
+
+// Skipping phase 1 must remove no other rule. The ballot still reaches the disk first, and the
+// accepts go to every acceptor, although none has promised.
+func TestProposerThatSkipsPhase1StoresItsBallotAndThenSendsEveryAccept(t *testing.T) {
+	for _, options := range []string{"", "accept-to=responders", "refuse=nack count-nack=yes"} {
+		text := "protocol textbook phase1=skip " + options + "\n" + defectNodes + "disk sync 2ms\n" +
+			"P0 proposes v0 with 0\nexpect sent accept = 0\nsync P0\nexpect sent accept = 3\n" +
+			"run\nexpect sent prepare = 0\nexpect sent accept = 3\nexpect P0.value = v0\n"
+		v, err := scenario.RunFile(mustParse(t, "", text), scenario.Choice{})
+		require.NoError(t, err)
+		for _, o := range v.Cases[0].Expectations {
+			require.True(t, o.Met, "%s: %s: %s", options, o.Expect.Text, o.Detail)
+		}
+	}
 }
 
 func TestQuorumSizeOutOfRangeIsRefused(t *testing.T) {

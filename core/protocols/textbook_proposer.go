@@ -60,11 +60,22 @@ func (t *textbookPaxosNode) beginRound(n int64, out *sim.Out) {
 	t.highestSeenBallot = max(t.highestSeenBallot, n)
 	lsn := t.persistUsedBallot(out)
 	out.Round(n)
-	for _, to := range t.acceptors {
-		m := sim.NewMessage(msgPrepare)
-		m.N = n
-		t.sendWhenDurable(outboxMessage{lsn: lsn, to: to, message: m, incarnation: t.incarnation})
+
+	first := sim.NewMessage(msgPrepare)
+	if t.skipsPhase1 {
+		// Deliberately wrong: without promises, the proposer cannot know of a value that is already
+		// chosen (B-63).
+		t.phase1Done = true
+		t.pickValue(out)
+		first = sim.NewMessage(msgAccept)
+		first.V = t.proposedValue
+		t.acceptSentTo = ^uint64(0)
 	}
+	first.N = n
+	for _, to := range t.acceptors {
+		t.sendWhenDurable(outboxMessage{lsn: lsn, to: to, message: first, incarnation: t.incarnation})
+	}
+
 	out.Stop(timerBackoff)
 	t.startRoundTimer(out)
 }
@@ -143,8 +154,8 @@ func (t *textbookPaxosNode) adoptReportedVote(m *sim.Message) {
 	}
 }
 
-// propose sends accepts for the adopted value or, if there is none, for the proposer's own value.
-func (t *textbookPaxosNode) propose(out *sim.Out) {
+// pickValue begins phase 2 with the adopted value or, if there is none, with the proposer's own.
+func (t *textbookPaxosNode) pickValue(out *sim.Out) {
 	v := t.adoptedValue
 	if v == 0 {
 		v = t.defaultProposalValue(out)
@@ -156,6 +167,11 @@ func (t *textbookPaxosNode) propose(out *sim.Out) {
 		out.Lead(t.ballot)
 	}
 	t.proposedValue = v
+}
+
+// propose picks the round's value, and sends the accepts.
+func (t *textbookPaxosNode) propose(out *sim.Out) {
+	t.pickValue(out)
 	for _, to := range t.acceptors {
 		if t.sendsAcceptToAll || t.promises.nodes>>to&1 == 1 {
 			t.sendAccept(to, out)

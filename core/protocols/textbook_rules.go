@@ -142,6 +142,11 @@ var paxosRuleOptions = []Option{
 		Values: []string{"durable", "early"},
 		Doc:    "whether an acceptor syncs its disk before it replies (B-01)",
 	},
+	{
+		Name:   "phase1",
+		Values: []string{"run", "skip"},
+		Doc:    "whether a proposer asks for promises, or sends its own value at once (B-63)",
+	},
 }
 
 // paxosRules holds the parsed values of the paxosRuleOptions options for one run.
@@ -167,6 +172,7 @@ type paxosRules struct {
 	countsNacksAsAcks           bool
 	failsCommandOnNack          bool
 	repliesBeforeSync           bool
+	skipsPhase1                 bool
 	nonUniqueBallots            bool
 	ignoresLatePromises         bool // ignore promises that report a vote from this round or later
 }
@@ -202,6 +208,7 @@ func parsePaxosRules(o Options, acceptors int) paxosRules {
 		countsNacksAsAcks:           o.Word("count-nack") == "yes",
 		failsCommandOnNack:          o.Word("refused") == "failed",
 		repliesBeforeSync:           o.Word("answers") == "early",
+		skipsPhase1:                 o.Word("phase1") == "skip",
 		nonUniqueBallots:            o.Word("numbers") == "counter",
 	}
 

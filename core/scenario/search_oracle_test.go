@@ -103,6 +103,26 @@ func TestSearchFindsWhatTheOracleFindsBehindEachShortcut(t *testing.T) {
 	}
 }
 
+// Without phase 1, a second ballot can replace a chosen value, but a single ballot is still safe.
+func TestSearchAndOracleAgreeOnAProposerThatSkipsPhase1(t *testing.T) {
+	const cluster = "protocol textbook phase1=skip; proposers P1 P2; acceptors A1 A2 A3; "
+	for _, actors := range []bool{false, true} {
+		bounds := scenario.Bounds{Actors: actors}
+		for _, ballots := range []string{"numbers 1..2", "attempts 1"} {
+			text := cluster + "explore " + ballots + " values red blue; expect violation chosen-once"
+			s := searchOf(t, text, bounds)
+			require.NotNil(t, refute(s, 1500, 1), text)
+			require.Len(t, s.Breaks, 1, text)
+			require.True(t, runSearch(t, s.Breaks[0].Counterexample()).Passed, text)
+		}
+
+		s := searchOf(t, cluster+"explore numbers 1..1 values red blue", bounds)
+		require.True(t, s.Complete())
+		require.Empty(t, s.Breaks)
+		require.Nil(t, refute(s, 300, 1))
+	}
+}
+
 // A verdictTally counts the outcomes of searches that were compared with the oracle.
 type verdictTally struct {
 	safe, violated, incomplete, invalid atomic.Int64

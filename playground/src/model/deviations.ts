@@ -7,6 +7,7 @@ import { type Sizes, sizesOf } from "./settings";
 
 /** What each option does, if it changes a rule. The other options only tune a correct protocol. */
 const TEXTBOOK: Record<string, string> = {
+  "phase1=skip": "A proposer skips phase 1, and sends its accept without any promise",
   "numbers=counter": "Two proposers may use the same ballot number",
   "raises=no": "Accepting a ballot does not count as promising it",
   "count=across": "A learner adds up votes from different ballots",
@@ -109,6 +110,15 @@ export function deviations(describe: Describe): string[] {
   if (!rules) return [`${code.title}${words.length ? `, with ${listOf(words)}` : ""}.`];
   const changed = words.flatMap((word) => (rules[word] ? `${rules[word]}.` : []));
   return [...changed, forgotten(code.options.disk), quorums(describe)].filter(Boolean);
+}
+
+/**
+ * Whether an exercise with this protocol forbids wipes, because they would solve it without using
+ * its broken rule. native/internal/exercise has the same function for the answers.
+ */
+export function forbidsWipes({ protocol, code }: Describe): boolean {
+  if (protocol !== "textbook-log" || !code) return false;
+  return Object.entries(code.options).some((option) => option.join("=") in TEXTBOOK_LOG);
 }
 
 function forgotten(disk = "all"): string {

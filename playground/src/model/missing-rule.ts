@@ -6,6 +6,8 @@
 // the first step that breaks one is often not the cause.
 
 import { Kind } from "../engine/core.gen";
+import { quorumsOf } from "./deviations";
+import { quorumsOverlap } from "./failure";
 import { doubleCount, overwrites } from "./lapses";
 import {
   acrossRestart,
@@ -69,6 +71,8 @@ function proposalOf(narrator: Narrator, ballot: number, value: string): number |
 function behindRival(narrator: Narrator, choice: number, proposal: number): Finding {
   const { trace } = narrator;
   if (trace.ballot(proposal) === trace.ballot(choice)) return reusedBallot(narrator, proposal);
+  if (narrator.describe.code!.options.phase1 === "skip")
+    return skippedPhase1(narrator, choice, proposal);
   const promises = countedPromises(narrator, proposal);
   const [highest] = promises;
   if (highest === undefined) return undefined;
@@ -105,6 +109,18 @@ function behindViolation(narrator: Narrator, i: number): Finding {
     default:
       return undefined;
   }
+}
+
+function skippedPhase1(narrator: Narrator, choice: number, proposal: number): Finding {
+  const { trace, describe } = narrator;
+  // Phase 1 helps only if it must reach one of the voters.
+  if (!quorumsOverlap(quorumsOf(describe))) return undefined;
+  const proposer = narrator.title(trace.node(proposal));
+  const result =
+    choice < proposal
+      ? `heard of ${trace.value(choice)}, and proposed it`
+      : `either heard of ${trace.value(choice)} or blocked ballot ${trace.ballot(choice)}`;
+  return { event: proposal, remedy: `${proposer} would have ${result}.` };
 }
 
 function ignoredReport(narrator: Narrator, proposal: number, reported: string): Finding {

@@ -3,7 +3,7 @@
 
 import type { Options } from "./settings";
 
-export interface Mistake {
+interface Mistake {
   /** Matches the option, such as adopt=lowest. */
   option: RegExp;
   /** The library scenario that shows it, and the index of its `case` section. */
@@ -17,6 +17,9 @@ export interface Mistake {
   unless?(options: Options): boolean;
 }
 
+/** A mistake, and the option that makes it. */
+export type KnownMistake = Mistake & { text: string };
+
 const THIRD_BALLOT = "a third ballot";
 const FORGOTTEN_BALLOT = "a proposer that forgets its ballot in a restart";
 
@@ -27,6 +30,8 @@ const storesBallot = ({ disk = "all" }: Options) =>
   disk.split(",").some((field) => field === "all" || field === "n");
 
 const MISTAKES: Mistake[] = [
+  // An acceptor that insists on its promised ballot accepts nothing without a prepare.
+  { option: /^phase1=skip/, id: "B-63", unless: (o) => o.accept === "equal" },
   {
     option: /^(raises=no|accept=literal)/,
     id: "B-14",
@@ -64,7 +69,7 @@ const MISTAKES: Mistake[] = [
 ];
 
 /** Returns a known mistake among the options, and its text. Those that break safety come first. */
-export function knownMistake(options: Options): (Mistake & { text: string }) | undefined {
+export function knownMistake(options: Options): KnownMistake | undefined {
   const texts = Object.entries(options).map((option) => option.join("="));
   for (const mistake of MISTAKES) {
     const text = texts.find((t) => mistake.option.test(t));

@@ -5,7 +5,7 @@
 import type { Describe } from "../engine/abi";
 import { Kind, NO_NUMBER, Note } from "../engine/core.gen";
 import { EventIndex } from "./event-index";
-import { crashesOf, deliveryBehind, votesOf } from "./memory";
+import { crashesOf, deliveryBehind, roundsOf, votesOf } from "./memory";
 import { type Narrator, number, secondPerson } from "./narration";
 import { endOfStep, sendOf, startOfStep } from "./navigation";
 import type { Trace } from "./trace";
@@ -34,7 +34,9 @@ export function isChoice({ trace }: Narrator, i: number): boolean {
 export function reasonAt(narrator: Narrator, i: number): string {
   if (!isSingleValue(narrator.describe)) return "";
   if (isChoice(narrator, i)) return choice(narrator, i);
-  return isMessage(narrator, i, Kind.Send, "accept") ? secondPerson(adoption(narrator, i)) : "";
+  if (!isMessage(narrator, i, Kind.Send, "accept")) return "";
+  const skips = narrator.describe.code!.options.phase1 === "skip";
+  return secondPerson(skips ? skippedPhase1(narrator, i) : adoption(narrator, i));
 }
 
 /** Applies `explain` to event i. A step's last event, where an action lands, stands for all. */
@@ -120,10 +122,48 @@ function adoption(narrator: Narrator, i: number): string {
   return rule ? `${sentence}.` : `${sentence}, the highest ballot reported.`;
 }
 
+/** Returns the votes before the accept at event i for another value in a lower ballot. */
+function missedVotes(trace: Trace, i: number): number[] {
+  return otherVotes(trace, i).filter((vote) => trace.ballot(vote) < trace.ballot(i));
+}
+
+/** Returns the nodes that have cast one of `among` for the same value and ballot as `vote`. */
+function votersLike(trace: Trace, vote: number, among: number[]): number[] {
+  const isSame = (other: number) =>
+    trace.ballot(other) === trace.ballot(vote) && trace.value(other) === trace.value(vote);
+  return [...new Set(among.filter(isSame).map((other) => trace.node(other)))];
+}
+
+/** Explains the accept at event i of a proposer without a phase 1, if it begins a broadcast. */
+function skippedPhase1(narrator: Narrator, i: number): string {
+  const { trace } = narrator;
+  const round = roundsOf
+    .find(trace, trace.node(i), i)
+    .findLast((e) => trace.ballot(e) === trace.ballot(i));
+  // A forged accept belongs to no round.
+  if (round === undefined) return "";
+  for (let e = i - 1; e > round; e--) {
+    const isSameRound = trace.node(e) === trace.node(i) && trace.ballot(e) === trace.ballot(i);
+    if (isSameRound && isMessage(narrator, e, Kind.Send, "accept")) return "";
+  }
+
+  const sentence =
+    `${narrator.title(trace.node(i))} skips phase 1, and asks for votes for ${trace.value(i)} ` +
+    `in ballot ${number(trace.ballot(i))}.`;
+  const missed = missedVotes(trace, i);
+  const vote = missed.find((v) => isChoice(narrator, v)) ?? missed[0];
+  if (vote === undefined) return sentence;
+  const voters = listOf(votersLike(trace, vote, missed).map((n) => narrator.node(n)));
+  return (
+    `${sentence} No promise reports that ${voters} accepted ${trace.value(vote)} ` +
+    `in ballot ${number(trace.ballot(vote))}.`
+  );
+}
+
 /** Explains the accept at event i, if a lower ballot has a vote for another value. */
 function missedVote(narrator: Narrator, i: number, promises: number[]): string {
   const { trace } = narrator;
-  const missed = otherVotes(trace, i).filter((vote) => trace.ballot(vote) < trace.ballot(i));
+  const missed = missedVotes(trace, i);
   if (!missed.length) return "";
 
   const senders = new Set(promises.map((p) => trace.from(p)));
@@ -141,9 +181,7 @@ function missedVote(narrator: Narrator, i: number, promises: number[]): string {
   // If a voter is in the quorum, an earlier step has already explained why its vote is missing.
   if (missed.some((vote) => senders.has(trace.node(vote)))) return sentence;
   const vote = missed[0]!;
-  const isSameVote = (other: number) =>
-    trace.ballot(other) === trace.ballot(vote) && trace.value(other) === trace.value(vote);
-  const voters = [...new Set(missed.filter(isSameVote).map((other) => trace.node(other)))];
+  const voters = votersLike(trace, vote, missed);
   const subject = listOf(voters.map((n, k) => (k ? narrator.node(n) : narrator.title(n))));
   return (
     `${sentence} ${subject} accepted ${trace.value(vote)} in ballot ` +

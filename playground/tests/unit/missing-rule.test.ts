@@ -21,6 +21,19 @@ const MILK_IS_CHOSEN = "deliver accept P2 -> A2 A3";
 
 const FAILURES: [options: string, steps: string[], cause: string, remedy: string][] = [
   [
+    "phase1=skip",
+    ["P1 proposes tea", TEA_IS_CHOSEN, "P2 proposes milk", MILK_IS_CHOSEN],
+    "P2 skips phase 1, and asks for votes for milk in ballot 2. " +
+      "No promise reports that A1 and A2 accepted tea in ballot 1.",
+    "P2 would have heard of tea, and proposed it.",
+  ],
+  [
+    "phase1=skip",
+    ["P1 proposes tea", "P2 proposes milk", TEA_IS_CHOSEN, MILK_IS_CHOSEN],
+    "P2 skips phase 1, and asks for votes for milk in ballot 2.",
+    "P2 would have either heard of tea or blocked ballot 1.",
+  ],
+  [
     "accept=any",
     [...TEA, ...MILK, TEA_IS_CHOSEN, MILK_IS_CHOSEN],
     "A2 accepts tea in ballot 1, although it had promised ballot 2.",
@@ -172,6 +185,7 @@ const REMEDIES = {
   "adopt=none": /would have proposed/,
   "tally=messages": /would have waited/,
   "disk=none": /would have remembered/,
+  "phase1=skip": /would have (either )?heard of/,
 };
 
 test("every random run that chooses two values names its one missing rule, once", (t) => {
