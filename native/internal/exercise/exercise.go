@@ -213,8 +213,14 @@ func (e *Exercise) Check(answer *scenario.File) Result {
 		}
 		result.Goals = append(result.Goals, goal)
 	}
-	if !verdict.Passed {
-		result.Reason = explainFailure(&verdict) + countUnmet(result.Goals)
+	if verdict.Passed {
+		return result
+	}
+
+	result.Reason = explainFailure(&verdict) + countUnmet(result.Goals)
+	// The browser's own "Save page as" loses the student's steps, which is not a wrong attempt.
+	if len(steps) == 0 {
+		result.Reason = "it has no steps of its own, so " + result.Reason
 	}
 	return result
 }
@@ -240,6 +246,9 @@ func (e *Exercise) ownSteps(f *scenario.File) ([]*scenario.Step, error) {
 		}
 		if !isOffered(s, &e.task.Header) {
 			return nil, errorAt(s.Pos.Line, s.Text, "is not a step that the exercise offers")
+		}
+		if _, wipes := s.Action.(*scenario.Wipe); wipes && forbidsWipes(&e.task.Header.Protocol) {
+			return nil, errorAt(s.Pos.Line, s.Text, wipeRefusal)
 		}
 	}
 	return own, nil

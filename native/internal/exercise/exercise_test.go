@@ -241,6 +241,96 @@ func ballot(proposer, value, promises, votes string) string {
 			"deliver accept $p -> " + votes + "\nlose all prepare\nlose all accept\n")
 }
 
+func guide(t *testing.T) string {
+	return string(testenv.ReadFile(t, "../../../playground/docs/teaching.md"))
+}
+
+func exercisesOfTheGuide(t *testing.T) (texts []string) {
+	// The manual's other scenarios must pass, so these blocks have a label of their own.
+	blocks := regexp.MustCompile("(?s)```exercise\n(.*?)```")
+	for _, block := range blocks.FindAllStringSubmatch(guide(t), -1) {
+		texts = append(texts, block[1])
+	}
+	return texts
+}
+
+func TestFirstExerciseOfTheGuideCannotBeSolvedWithTheCrashedAcceptor(t *testing.T) {
+	text := exercisesOfTheGuide(t)[0]
+	const restart, crash = "restart A3\n", "crash A3\n"
+	for _, steps := range []string{
+		restart + ballot("P1", "tea", "A1 A2", "A1 A2"),
+		restart + ballot("P1", "tea", "A1 A3", "A1 A2") + crash,
+		restart + ballot("P1", "tea", "A1 A2", "A1 A3") + crash,
+		"P1 proposes tea\nlose all prepare\n" + restart + ballot("P1", "tea", "A1 A3", "A1 A2") + crash,
+	} {
+		result := checkAnswer(t, text, text+steps)
+		require.False(t, result.Passed, steps)
+		require.True(t, result.Goals[0].Met, "tea is chosen in:\n%s", steps)
+	}
+}
+
+func TestGoalsThatTheGuideRecommendsForbidTheirShortcuts(t *testing.T) {
+	const head = "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nschedule by-hand\n"
+	const goal = "expect chosen tea\n"
+	oneVote := ballot("P1", "tea", "A1 A3", "A3") + "crash P1\n"
+
+	for _, c := range []struct {
+		opening, honest, shortcut string
+		goals                     []string
+	}{
+		{
+			opening:  "crash A3\n",
+			honest:   ballot("P1", "tea", "A1 A2", "A1 A2"),
+			shortcut: "restart A3\n" + ballot("P1", "tea", "A1 A3", "A1 A3") + "crash A3\n",
+			goals: []string{
+				"expect A3 is down", "expect not A3 received prepare", "expect not A3 received accept",
+			},
+		},
+		{
+			opening:  "partition P1 A1 | P2 A2 A3\n",
+			honest:   ballot("P2", "tea", "A2 A3", "A2 A3"),
+			shortcut: "heal\n" + ballot("P2", "tea", "A1 A2", "A1 A2"),
+			goals: []string{
+				"expect not A1 received prepare from P2", "expect not A1 received accept from P2",
+			},
+		},
+		{
+			opening:  oneVote + "P2 proposes milk\n",
+			honest:   "deliver all prepare\ndeliver promise A2 A3 -> P2\ndeliver all accept\n",
+			shortcut: "lose all prepare\n" + ballot("P2", "tea", "A1 A2", "A1 A2"),
+			goals:    []string{"expect rounds = 2"},
+		},
+		{
+			opening:  oneVote,
+			honest:   ballot("P2", "milk", "A2 A3", "A2 A3"),
+			shortcut: ballot("P2", "tea", "A1 A2", "A1 A2"),
+			goals:    []string{"expect P2 received promise from A3 before P2 sent accept"},
+		},
+	} {
+		start := head + c.opening
+		require.True(t, checkAnswer(t, start+goal, start+c.shortcut).Passed, c.shortcut)
+
+		strict := start + goal
+		for _, line := range c.goals {
+			require.Contains(t, guide(t), "`"+line+"`")
+			strict += line + "\n"
+		}
+		require.False(t, checkAnswer(t, strict, start+c.shortcut).Passed, c.shortcut)
+		result := checkAnswer(t, strict, start+c.honest)
+		require.True(t, result.Passed, "%s%s", c.honest, result.Reason)
+	}
+}
+
+func TestAnswerWithoutStepsFailsWithAReasonOfItsOwn(t *testing.T) {
+	for _, answer := range []string{task, settings + opening, "# Mine\n" + task + "expect agree\n"} {
+		result := checkAnswer(t, task, answer)
+		require.False(t, result.Passed)
+		require.Contains(t, result.Reason, "no steps")
+		require.Len(t, result.Goals, 1)
+	}
+	require.NotContains(t, checkAnswer(t, task, task+"crash A1\n").Reason, "no steps")
+}
+
 func TestExercisesOfTheGuideAreUnsolvedAndCanBeSolved(t *testing.T) {
 	solutions := []string{
 		ballot("P1", "tea", "A1 A2", "A1 A2"),
@@ -252,13 +342,10 @@ func TestExercisesOfTheGuideAreUnsolvedAndCanBeSolved(t *testing.T) {
 		ballot("P1", "tea", "A1 A2", "A1") + ballot("P2", "milk", "A2 A3", "A3") +
 			ballot("P1", "tea", "A1 A2", "A2") + ballot("P2", "milk", "A1 A3", "A1 A3"),
 	}
-	guide := string(testenv.ReadFile(t, "../../../playground/docs/teaching.md"))
-	// The manual's other scenarios must pass, so these blocks have a label of their own.
-	blocks := regexp.MustCompile("(?s)```exercise\n(.*?)```").FindAllStringSubmatch(guide, -1)
-	require.Len(t, blocks, len(solutions))
+	exercises := exercisesOfTheGuide(t)
+	require.Len(t, exercises, len(solutions))
 
-	for i, block := range blocks {
-		text := block[1]
+	for i, text := range exercises {
 		require.False(t, checkAnswer(t, text, text).Passed, text)
 		result := checkAnswer(t, text, text+solutions[i])
 		require.True(t, result.Passed, "%s%s", text, result.Reason)
