@@ -59,7 +59,7 @@ modules = $(call folders_of,$(call files_in,$(roots),go.mod))
 core := go.mod go.sum $(call go_in,core) $(call files_in,core,*.synod)
 page := $(call all_in,playground/src playground/lessons) $(call go_in,playground/bundle) \
 	$(addprefix playground/,icon.png icon.svg index.html package.json panels.css style.css) \
-	playground/tsconfig.json playground/docs/course-to-code.md
+	playground/tsconfig.json playground/docs/course-to-code.md playground/docs/teaching.md
 
 ### Everyday work
 

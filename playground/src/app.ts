@@ -40,8 +40,8 @@ export interface App {
   /** Shows a tab of the panel beside the diagram. */
   show(tab: Tab): void;
   openEntry(entry: Entry): void;
-  /** Opens a scenario as a new entry in the browser's history. */
-  openText(text: string, view?: View): void;
+  /** Opens a scenario as a new entry in the browser's history. `words` names a notation. */
+  openText(text: string, view?: View, words?: string): void;
   /** Shows a trace, given as JSON lines or as the recording of a node. */
   openTrace(events: string | Uint8Array, name: string): Promise<void>;
   copyLink(): void;

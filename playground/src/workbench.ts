@@ -119,9 +119,9 @@ const base: App = {
     store.set({ editing: false, reading: app.calm });
     void openEntry(entry);
   },
-  openText(text, view) {
+  openText(text, view, words) {
     leave();
-    void session.begin(text, view, entryOf(store.state.library, text));
+    void session.begin(text, view, entryOf(store.state.library, text), words);
   },
   async openTrace(events, name) {
     await openTrace(events, name);

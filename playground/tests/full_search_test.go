@@ -26,7 +26,7 @@ func TestPageFindsAViolationThatTheQuickSearchMisses(t *testing.T) {
 	t.Parallel()
 	p := openShared(t, desktop, runWith(t, "numbers=counter prepare-quorum=1 quorum=2", "A1 A2"))
 	p.askWhetherItCanGoWrong()
-	p.awaitText(".answer", unsafeAnswer)
+	p.awaitShownAnswer(unsafeAnswer)
 }
 
 // This test runs alone, because its search needs half a minute of CPU time within one wait.

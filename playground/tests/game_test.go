@@ -20,21 +20,18 @@ const flawedScenario = "title Literal\nprotocol textbook accept=literal\npropose
 const safeScenario = "title Sound\nprotocol paxos\nproposers P1 P2\nacceptors A1\n" +
 	"schedule by-hand\nP1 proposes red\ndeliver prepare P1 -> A1\nopen here\nrun\n"
 
-func TestViolationSearchButtonFindsAndPlaysACounterexample(t *testing.T) {
+func TestViolationSearchButtonFindsAndShowsACounterexample(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desktop, linkOf(t, []byte(flawedScenario)))
 	at, asked := p.position(), eval[string](p, `location.hash`)
 	p.clickOn(checksSummary)
 	p.click("#side", "Search from this moment")
-	p.awaitText(".doubt", "Yes, in")
+	p.awaitShownAnswer("Yes, in")
+	require.Contains(t, p.text("h1"), "The shortest way to break")
 	require.Empty(t, p.accessibilityViolations())
-	require.Equal(t, at, p.position(), "the run stays as it was")
-	p.click(".doubt", "Watch")
-	p.awaitText("h1", "The shortest way to break")
-	p.settle()
-	require.Equal(t, at, p.position(), "it is watched from the moment of the question")
-	require.Greater(t, p.eventCount(), at)
+	require.Greater(t, p.position(), at)
+	require.Contains(t, p.text(".happening"), "violat")
 	require.Equal(t, "1 of 1 expectations met", p.text(".expectations summary"))
 	p.do(`history.back()`)
 	p.awaitText("h1", "Literal")

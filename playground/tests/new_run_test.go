@@ -23,20 +23,19 @@ func ruleBox(words string) string {
 		.find((rule) => rule.textContent.includes("` + words + `"))`
 }
 
-func TestCounterexampleOfARuleIsFiveClicksFromALinkAndCanBeContinued(t *testing.T) {
+func TestCounterexampleOfARuleIsFourClicksFromALinkAndCanBeContinued(t *testing.T) {
 	t.Parallel()
 	useClipboard(t)
 	p := openShared(t, desktop, "#new")
 	p.preferReducedMotion()
 	p.change(desktop, namedButton("P1 proposes tea"))
 
-	p.change(desktop, settingsFold, ruleBox("adopts"), askButton)
-	p.awaitText(".answer", unsafeAnswer)
+	p.change(desktop, settingsFold, ruleBox("adopts"))
 	require.Contains(t, p.text(".which-code"), "teaching model")
-	require.Contains(t, p.text(".key-moments"), "P1 proposes tea")
-	require.Empty(t, p.accessibilityViolations())
-	p.change(desktop, namedButton("Watch it go wrong"))
+	p.tap(desktop, askButton)
+	p.awaitShownAnswer(unsafeAnswer)
 	p.wait(element(".at-outcome"))
+	require.Empty(t, p.accessibilityViolations())
 	recipient := p.sendLink(desktop, copyButton)
 	small := openShared(t, shortPhone, eval[string](recipient, "location.hash"))
 	small.wait(fullyVisible(".ending:has(.cause)"))
@@ -55,7 +54,7 @@ func TestCounterexampleOfARuleIsFiveClicksFromALinkAndCanBeContinued(t *testing.
 		require.Contains(t, page.text(".ending"), "So far: Only")
 		require.NotRegexp(t, "goes wrong|two different", page.visibleText())
 	}
-	p.change(desktop, namedButton("Back to your run"), settingsFold, ruleBox("adopts"))
+	p.change(desktop, namedButton("Back to your run"), ruleBox("adopts"))
 	require.Contains(t, p.text(".key-moments"), "P1 proposes tea")
 	require.Equal(t, "production core", p.text(".code-label"))
 	require.Empty(t, p.text(".answer"), "the answer was about other settings")
@@ -266,6 +265,8 @@ func TestSearchOfTheSettingsCanBeStopped(t *testing.T) {
 	p.awaitText(".answer", "you stopped the search")
 	p.do("stopper.disconnect()")
 	p.change(desktop, namedButton("Acceptors: one fewer"), ruleBox("rejects"), askButton)
+	p.awaitShownAnswer(unsafeAnswer)
+	p.change(desktop, namedButton("Back to your run"))
 	p.awaitText(".answer", "acceptors keep their promises")
 }
 
@@ -312,8 +313,7 @@ func TestEarlyRepliesCanBeTriedAndContinuedByHand(t *testing.T) {
 	}
 
 	p.change(desktop, askButton)
-	p.awaitText(".answer", unsafeAnswer)
-	p.change(desktop, namedButton("Watch it go wrong"))
+	p.awaitShownAnswer(unsafeAnswer)
 	p.awaitText(".introduction .deviations", "before its state is on disk")
 	p.change(desktop, element(".key-moments button"), namedButton("Continue from here"),
 		namedButton("Sync P1's disk"), firstDeliveryJS, firstDeliveryJS, firstDeliveryJS,

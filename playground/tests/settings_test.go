@@ -134,6 +134,8 @@ func TestFailingRunIsNotAnimatedWithReducedMotion(t *testing.T) {
 	p.clickOn(namedButton("Accept quorum: one fewer"))
 	p.awaitSizes("3 2 1")
 	p.click(".asks", "Can this go wrong?")
+	p.awaitShownAnswer(unsafeAnswer)
+	p.do("history.back()")
 	p.awaitText(".board", unsafeAnswer)
 	p.do(recordPositionsJS)
 	p.clickOn(namedButton("Watch it go wrong"))
@@ -161,8 +163,8 @@ func TestEachMainRuleIsNeededForSafety(t *testing.T) {
 	p.awaitText(".answer", safeAnswer)
 	p.click(".setup", "Rules")
 	const rules = `document.querySelectorAll("#rule-menu [type=checkbox]")`
-	p.wait(rules + ".length === 5")
-	for _, i := range "01234" {
+	p.wait(rules + ".length === 6")
+	for _, i := range "012345" {
 		box := rules + "[" + string(i) + "]"
 		p.clickOn(box)
 		p.awaitText(".answer", "Rule removed")
@@ -225,10 +227,10 @@ expect A3.promised = 1
 `
 	p := open(t, desktop, linkOf(t, []byte(text))+"&view=text")
 	p.click(".setup", "Rules")
-	p.clickOn(`document.querySelectorAll("#rule-menu [type=checkbox]")[1]`)
+	p.clickOn(`document.querySelectorAll("#rule-menu [type=checkbox]")[2]`)
 	p.awaitText(".listing", "protocol textbook refuse=nack report=no # not silent")
 	p.typeText("z", chromedp.KeyModifiers(kb.ModifierCtrl)) // the checkbox has the focus
-	p.wait(`document.querySelectorAll("#rule-menu :checked[type=checkbox]").length === 5`)
+	p.wait(`document.querySelectorAll("#rule-menu :checked[type=checkbox]").length === 6`)
 	p.pressCtrl("y")
 	p.click(".setup", "Rules (1 off)")
 	p.clickOn(namedButton("Acceptors: one fewer"))

@@ -31,6 +31,8 @@ type viewport struct {
 var (
 	desktop = viewport{width: 1440, height: 900}
 	phone   = viewport{width: 390, height: 844}
+	// lowLaptop is the window of a browser on a screen that is 768 pixels high.
+	lowLaptop = viewport{width: 1366, height: 657}
 	// shortPhone is a phone whose browser shows its address bar and toolbar.
 	shortPhone = viewport{width: 390, height: 664}
 )

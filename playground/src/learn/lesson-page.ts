@@ -9,6 +9,7 @@ import { type Answer, inCourse, type Page, type Place } from "../state/course";
 import { icon } from "../ui/icons";
 import { ballotExercise } from "./ballot-page";
 import { contents, showOtherPaths } from "./contents";
+import { exerciseList } from "./exercises";
 import { isFigure } from "./figure-frame";
 import { marked, paragraphs } from "./markup";
 
@@ -163,6 +164,7 @@ function turns(app: App, here: Place): TemplateResult {
       ${last && path === lessons.paths[0] ? aid("Find the rules in the code", showCode) : nothing}
     </p>
     ${alone ? nothing : contents(app, here)}
+    ${inCourse(here) ? exerciseList(app) : nothing}
     ${app.store.state.writing ? nothing : forTeachers(here)}`;
 }
 

@@ -46,6 +46,11 @@ export function partsOf(text: string): Parts {
   };
 }
 
+/** Whether one of the student's steps wipes a disk. */
+export function wipesDisk(text: string): boolean {
+  return partsOf(text).answer.some((step) => /^\s*(at event \S+ +)?(try +)?wipe /i.test(step));
+}
+
 /** Replaces the student's steps. Without any, the result is the exercise as the teacher wrote it. */
 export function withAnswer(text: string, steps: string[]): string {
   const { opening, goals } = partsOf(text);

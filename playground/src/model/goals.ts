@@ -14,6 +14,17 @@ const CONDITIONS: Wording[] = [
   [/^breaks promise$/, "an acceptor breaks its promise", ""],
   [/^(\S+) accepted (\S+)$/, "$1 accepts $2 at some point", "$1 never accepts $2"],
   [/^(\S+) promised (\d+)$/, "$1 promises ballot $2", "$1 never promises ballot $2"],
+  [
+    /^(\S+) received (prepare|promise)((?: from \S+)?)$/,
+    "$1 receives a $2$3",
+    "$1 never receives a $2$3",
+  ],
+  [
+    /^(\S+) received accept((?: from \S+)?)$/,
+    "$1 receives an accept$2",
+    "$1 never receives an accept$2",
+  ],
+  [/^(\S+) sent accept$/, "$1 sends an accept", "$1 never sends an accept"],
   [/^(\S+) is (up|down|paused)$/, "$1 is $2", "$1 is not $2"],
   [/^(\S+) leads$/, "$1 leads", "$1 does not lead"],
   [/^rounds = ([2-9]|\d\d+)$/, "exactly $1 ballots are started", ""],

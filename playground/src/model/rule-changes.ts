@@ -1,7 +1,7 @@
 // The changes to the rules of Paxos that New run offers, and their effect on a scenario's options.
 
 import { ruleSentence } from "./deviations";
-import type { Options } from "./settings";
+import { type Options, optionOwner, type Settings } from "./settings";
 
 export interface RuleChange {
   text: string;
@@ -107,4 +107,29 @@ export function changeSentences(name: string, value: string): string[] {
   // A link can set a value that no combination of checkboxes gives.
   const changes = ticked[name] === value ? made : [setting(`${name}=${value}`)];
   return changes.map((change) => `${change.text}.`);
+}
+
+/** The main rules of Paxos: the option, the value that removes the rule, and the rule. */
+export const MAIN_RULES: [option: string, removed: string, rule: string][] = [
+  ["phase1", "skip", "A proposer runs phase 1 before it proposes a value"],
+  ["accept", "any", "An acceptor rejects a ballot below its promise"],
+  ["report", "no", "A promise reports the value that was accepted"],
+  ["adopt", "none", "A proposer adopts the highest ballot's value"],
+  ["tally", "messages", "A quorum counts each acceptor only once"],
+  ["disk", "none", "A node remembers its state after a restart"],
+];
+
+export function mainRules(protocol: string): typeof MAIN_RULES {
+  return optionOwner(protocol) === "textbook" ? MAIN_RULES : [];
+}
+
+/** Describes how the settings differ from correct Paxos, apart from the quorums. */
+export function changedRules({ protocol, options }: Settings): string[] {
+  return Object.entries(options)
+    .filter(([name]) => !name.endsWith("quorum"))
+    .flatMap(([name, value]) => {
+      const main = mainRules(protocol).find(([n, removed]) => n === name && removed === value);
+      if (main) return `Rule removed: ${main[2].toLowerCase()}.`;
+      return changeSentences(name, value);
+    });
 }

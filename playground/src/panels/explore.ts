@@ -3,7 +3,9 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import type { Exploration } from "../engine/abi";
 import { statesOf } from "../engine/verdict";
+import type { Counterexamples } from "../state/counterexamples";
 import type { Answer, Question } from "../state/question";
 import { type Icon, icon } from "../ui/icons";
 import { withCodeSpans } from "./placeholder";
@@ -12,6 +14,7 @@ import { button, capital, explorations, formatCount } from "./search-results";
 /** The app, with the search behind "Can this go wrong?". */
 export interface ExploreApp extends App {
   question: Question;
+  counterexamples: Counterexamples;
 }
 
 /** The button, the progress of the search, or the answer for the current position. */
@@ -39,11 +42,20 @@ export function questionLine(
       class="act ask"
       ?disabled=${pending || running}
       title="Search for a safety violation from this moment on"
-      @click=${() => q.ask()}
+      @click=${() => q.ask((found) => showFound(app, found))}
     >
       ${label}
     </button>`,
   );
+}
+
+function inSteps(count: number): string {
+  return count > 0 ? `, in ${count} ${count === 1 ? "step" : "steps"}` : "";
+}
+
+function showFound(app: ExploreApp, { shortest, violation, counterexample }: Exploration): void {
+  const answer = [`Yes${inSteps(shortest)}: ${violation} is violated.`];
+  app.counterexamples.open(counterexample, {}, { start: "failure", answer });
 }
 
 function answer(app: ExploreApp, a: Answer): TemplateResult {
@@ -59,11 +71,10 @@ function answer(app: ExploreApp, a: Answer): TemplateResult {
     }
     case "found": {
       const { shortest, violation, counterexample } = a.result;
-      const when = shortest > 0 ? `, in ${shortest} ${shortest === 1 ? "step" : "steps"}` : "";
-      const verdict = html`<b>Yes</b>${when}: <code>${violation}</code> is violated.`;
+      const verdict = html`<b>Yes</b>${inSteps(shortest)}: <code>${violation}</code> is violated.`;
       return html`${outcome("violated", verdict)}
       ${button("Watch", "Open that run at this moment; the Back button returns here", () =>
-        app.openText(counterexample, { at: position - 1 }),
+        app.counterexamples.open(counterexample, { at: position - 1 }),
       )}`;
     }
     case "none": {

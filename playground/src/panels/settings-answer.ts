@@ -4,14 +4,22 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Exploration } from "../engine/abi";
 import { statesOf } from "../engine/verdict";
-import { describedFailure, fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
-import { knownMistake, type Mistake } from "../model/mistakes";
+import { fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
+import { type KnownMistake, knownMistake } from "../model/mistakes";
+import { changedRules } from "../model/rule-changes";
 import { type Sizes, searchScenario } from "../model/settings";
-import { textOf } from "../state/catalog";
 import type { Inquiry } from "../state/settings-search";
 import { icon } from "../ui/icons";
+import {
+  askBesideRun,
+  CAN_GO_WRONG,
+  describeMistake,
+  mistakeToReport,
+  openFound,
+  openMistake,
+} from "./counterexample";
 import { button, controls, explorations, formatCount, retryButton } from "./search-results";
-import { changedRules, type SettingsApp } from "./settings-form";
+import type { SettingsApp } from "./settings-form";
 
 /** Returns the answer that replaces the diagram, if the scenario is the form's search. */
 export function settingsAnswer(app: SettingsApp): TemplateResult | undefined {
@@ -41,7 +49,7 @@ export function answerBesideRun(app: SettingsApp, inquiry: Inquiry): TemplateRes
 function stateOf(app: SettingsApp, inquiry: Inquiry): TemplateResult {
   const { scenario, stopped, result } = inquiry;
   const search = app.settingsSearch;
-  const retry = retryButton(() => search.ask());
+  const retry = retryButton(() => askBesideRun(app));
   if (stopped) return html`${mistakeOffer(app)}${unknown(inquiry.progress, true, retry)}`;
   if (result === undefined)
     return progress(
@@ -127,7 +135,7 @@ function progress(
 /** Offers the library's run of a known mistake, because the search can take long to find its own. */
 function mistakeOffer(app: SettingsApp): TemplateResult | typeof nothing {
   const mistake = knownMistake(app.experiment.current!.settings.options);
-  return mistake ? libraryFailure(app, mistake, "This change", nothing) : nothing;
+  return mistake ? libraryFailure(app, mistake, undefined, nothing) : nothing;
 }
 
 function unknown(x: Exploration | undefined, stopped: boolean, actions: unknown): TemplateResult {
@@ -158,13 +166,8 @@ function outcome(
   const { settings, isSearch } = app.experiment.current!;
   const share = button("Share this answer", "Copy a link that repeats this search", copyLink);
   if (x.violation) return failure(app, x, share);
-  const mistake = knownMistake(settings.options);
-  // An unfinished search leaves safety open, which matters more than getting stuck.
-  if (mistake && (x.complete || !mistake.stalls)) {
-    const search = x.confirmation && !x.complete ? "A quick search" : "The search";
-    const subject = `${search} found no violation, but this change`;
-    return libraryFailure(app, mistake, subject, html`${retry}${share}`);
-  }
+  const mistake = mistakeToReport(app, x);
+  if (mistake) return libraryFailure(app, mistake, x, html`${retry}${share}`);
   // A run by hand can go beyond the bounds of the search.
   if (isRunBroken(app))
     return html`<p class="outcome violated">
@@ -189,62 +192,31 @@ function watchButton(watch: () => unknown): TemplateResult {
 }
 
 function failure(app: SettingsApp, x: Exploration, share: TemplateResult): TemplateResult {
-  const { experiment, counterexamples } = app;
+  if (app.counterexamples.prolongs)
+    return html`<p class="outcome">
+      ${icon("later")}<span>Looking for a run with two chosen values…</span></p>`;
+
   const { meanings } = app.store.state;
   if (!meanings[x.violation]) void app.session.loadMeanings();
-  const { settings } = experiment.current!;
-  const flaw = quorumFlaw(settings.sizes!);
-  const watch = async (): Promise<void> => {
-    const worst = await counterexamples.worst(x, settings);
-    if (!worst) return;
-    if (app.store.state.reading) {
-      // The search's values are fixed by its links, whereas New run has its own.
-      const steps = worst.counterexample.replace(/\bred\b/g, "tea").replace(/\bblue\b/g, "milk");
-      return play(app, describedFailure(steps, flaw)); // the account has the rules and the outcome
-    }
-    const end = fatalEnd(worst.violation, meanings[worst.violation]);
-    // Above a run, the bare rule would read as an account of what happens in it.
-    const rules = changedRules(settings).map((rule) =>
-      rule.replace("removed: ", "$&it no longer holds that "),
-    );
-    const explanation = [...rules, flaw, end].filter(Boolean).join(" ");
-    play(app, describedFailure(worst.counterexample, explanation));
-  };
+  const flaw = quorumFlaw(app.experiment.current!.settings.sizes!);
+  const watch = () => openFound(app, x, { start: "play" });
   // The explanation grows once the meanings have loaded, and must not move the buttons.
-  return html`<p class="outcome violated">${icon("broken")}<span>Yes, it can go wrong.</span></p>
+  return html`<p class="outcome violated">${icon("broken")}<span>${CAN_GO_WRONG}</span></p>
     <div class="actions">${watchButton(watch)}${share}</div>
     <p>${flaw} The search found a run that fails.
-      ${fatalEnd(x.violation, meanings[x.violation])}</p>
-    ${counterexamples.prolongs ? html`<p>Looking for a run with two chosen values…</p>` : nothing}`;
+      ${fatalEnd(x.violation, meanings[x.violation])}</p>`;
 }
 
-/** The answer for a mistake that the search has not exposed. `subject` begins its explanation. */
+/** The answer for a mistake that the search `x` has not exposed, or not yet. */
 function libraryFailure(
   app: SettingsApp,
-  { text, id, case: chosen, needs, stalls }: Mistake & { text: string },
-  subject: string,
+  mistake: KnownMistake,
+  x: Exploration | undefined,
   actions: unknown,
 ): TemplateResult {
-  const entry = app.store.state.library.find((e) => e.id === id);
-  const watch = async (): Promise<void> => {
-    const scenario = entry && (await textOf(app.store, entry).catch(() => undefined));
-    if (scenario) play(app, scenario, chosen);
-    else app.session.toast("This scenario could not be loaded. Check your connection.");
-  };
-  const verdict = stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake.";
-  const [name = "", value = ""] = text.split("=");
-  const { settings } = app.experiment.current!;
-  const rule = changedRules({ ...settings, options: { [name]: value } }).join(" ");
+  const [verdict, explanation] = describeMistake(app, mistake, x);
+  const watch = () => openMistake(app, mistake, { start: "play" });
   return html`<p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
-    <p>
-      “${rule}” ${subject}
-      ${stalls ? "can keep a value from being chosen" : "goes wrong"}${needs && ` with ${needs}`}.
-      Scenario ${id} from the library shows how, with its own nodes and settings.
-    </p>
+    <p>${explanation}</p>
     <div class="actions">${watchButton(watch)}${actions}</div>`;
-}
-
-function play(app: SettingsApp, scenario: string, chosen = 0): void {
-  app.experiment.unfolded = false;
-  app.counterexamples.open(scenario, { at: -1, case: chosen });
 }

@@ -6,15 +6,16 @@ import { live } from "lit-html/directives/live.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { ProtocolOption } from "../engine/abi";
 import {
-  changeSentences,
+  MAIN_RULES,
+  mainRules,
   RULE_CHANGES,
   type RuleChange,
   unlistedChanges,
 } from "../model/rule-changes";
 import { optionOwner, type Settings, type Sizes } from "../model/settings";
-import type { Counterexamples } from "../state/counterexamples";
 import { canStep, canStepProposers } from "../state/experiment";
 import type { SettingsSearch } from "../state/settings-search";
+import { askAboutSettings } from "./counterexample";
 import { type ExploreApp, questionLine } from "./explore";
 import { placePopover } from "./nodes";
 import { capital } from "./search-results";
@@ -22,22 +23,12 @@ import { capital } from "./search-results";
 /** The app, with the form of settings. */
 export interface SettingsApp extends ExploreApp {
   settingsSearch: SettingsSearch;
-  counterexamples: Counterexamples;
 }
 
 const SIZES: [keyof Sizes, label: string, meaning: string][] = [
   ["acceptors", "Acceptors", "How many nodes vote"],
   ["promises", "Promise quorum", "Phase 1: how many promises a proposer needs"],
   ["votes", "Accept quorum", "Phase 2: how many acceptors must accept a value to choose it"],
-];
-
-/** The main rules of Paxos: the option, the value that removes the rule, and the rule. */
-const MAIN_RULES: [option: string, removed: string, rule: string][] = [
-  ["accept", "any", "An acceptor rejects a ballot below its promise"],
-  ["report", "no", "A promise reports the value that was accepted"],
-  ["adopt", "none", "A proposer adopts the highest ballot's value"],
-  ["tally", "messages", "A quorum counts each acceptor only once"],
-  ["disk", "none", "A node remembers its state after a restart"],
 ];
 
 export function settingsForm(app: SettingsApp): TemplateResult | typeof nothing {
@@ -75,7 +66,7 @@ function searchButton(app: SettingsApp): TemplateResult {
     class="act ask"
     ?disabled=${!app.run.state.parsed?.ok}
     title="Try every order of events with these settings"
-    @click=${() => app.experiment.search()}
+    @click=${() => askAboutSettings(app)}
   >
     Can this go wrong?
   </button>`;
@@ -137,21 +128,6 @@ function listedOptions(app: SettingsApp, protocol: string): ProtocolOption[] {
   return (app.experiment.table[optionOwner(protocol)] ?? [])
     .map((o) => ({ ...o, values: o.values.filter((v) => !/[A-Z]/.test(v)) })) // as in TIME
     .filter((o) => o.values.length > 1);
-}
-
-function mainRules(protocol: string): typeof MAIN_RULES {
-  return optionOwner(protocol) === "textbook" ? MAIN_RULES : [];
-}
-
-/** Describes how the settings differ from correct Paxos, apart from the quorums. */
-export function changedRules({ protocol, options }: Settings): string[] {
-  return Object.entries(options)
-    .filter(([name]) => !name.endsWith("quorum"))
-    .flatMap(([name, value]) => {
-      const main = mainRules(protocol).find(([n, removed]) => n === name && removed === value);
-      if (main) return `Rule removed: ${main[2].toLowerCase()}.`;
-      return changeSentences(name, value);
-    });
 }
 
 function rulesButton(app: SettingsApp, settings: Settings): TemplateResult | typeof nothing {

@@ -115,6 +115,12 @@ function outcomeToState(app: App): Outcome {
   return outcomeOf(app.run.narrator!, app.run.state.verdict!, !mayFail && !isExercise(app));
 }
 
+/** A violation is no failure if it is the goal of an exercise. */
+function endingTitle(app: App, { violated }: Outcome): string {
+  if (isSolved(app)) return "Solved";
+  return violated ? "What goes wrong" : "How it ends";
+}
+
 export function ending(app: App): Part {
   const { trace, verdict } = app.run.state;
   if (!verdict || !trace.count) return nothing;
@@ -129,10 +135,10 @@ export function ending(app: App): Part {
     else app.player.playTo(position, PLAYED_SECONDS);
     revealPicture();
   };
-  const isUnfinished = isOwnRun(app) && !isSolved(app);
-  const title = violated ? "What goes wrong" : isUnfinished ? "So far" : "How it ends";
-  return html`<p class="ending ${violated ? "alarm" : ""}">
-    <b>${title}:</b> ${text} ${violated ? cause(app) : nothing}
+  const tone = isSolved(app) ? "solved" : violated ? "alarm" : "";
+  const isUnfinished = isOwnRun(app) && !tone;
+  return html`<p class="ending ${tone}">
+    <b>${isUnfinished ? "So far" : endingTitle(app, outcome)}:</b> ${text} ${violated ? cause(app) : nothing}
     <button class="jump" @click=${watch}>${violated ? "Watch it happen" : "Replay the run"}</button>
   </p>`;
 }
@@ -247,7 +253,7 @@ export function plainAccount(app: App): { paragraphs: string[]; steps: string[] 
 
   const outcome = verdict && trace.count > 0 && outcomeToState(app);
   if (outcome && isWorthStating(app, outcome))
-    paragraphs.push(`${outcome.violated ? "What goes wrong" : "How it ends"}: ${outcome.text}`);
+    paragraphs.push(`${endingTitle(app, outcome)}: ${outcome.text}`);
   const cause = all.find((moment) => moment.remedy);
   if (cause) paragraphs.push(`${causeLabel(app)}: ${causeText(cause)}`);
 

@@ -3,7 +3,8 @@
 
 import type { App } from "../app";
 import type { Expectation } from "../engine/abi";
-import { endOfSteps, hasAnswer } from "../model/answer";
+import { endOfSteps, hasAnswer, wipesDisk } from "../model/answer";
+import { forbidsWipes } from "../model/deviations";
 import { isFromSearch } from "../model/failure";
 import { isAboutManyRuns } from "../model/goals";
 import { proseOf } from "../model/prose";
@@ -75,8 +76,17 @@ export function goalsOf({ run }: App): Expectation[] {
   return verdict?.expectations.filter(({ line }) => line > end) ?? [];
 }
 
+export function isWipeForbidden(app: App): boolean {
+  return isExercise(app) && forbidsWipes(app.run.state.describe!);
+}
+
+/** An answer from release 0.11, or from an editor, can have a wipe that the menu does not offer. */
+export function hasForbiddenWipe(app: App): boolean {
+  return isWipeForbidden(app) && wipesDisk(app.run.state.text);
+}
+
 export function isSolved(app: App): boolean {
-  return isExercise(app) && app.run.state.verdict?.passed === true;
+  return isExercise(app) && app.run.state.verdict?.passed === true && !hasForbiddenWipe(app);
 }
 
 /** Makes each exercise open after its opening steps, whichever moment its link names. */

@@ -12,6 +12,7 @@ import { icon } from "../ui/icons";
 import {
   failsBetweenSteps,
   goalsOf,
+  hasForbiddenWipe,
   hasGeneratedClaims,
   isExercise,
   isPlainRunByHand,
@@ -130,7 +131,8 @@ export function goalList(app: App): Part | typeof noChange {
     html`<li class=${goal.met ? "met" : ""}>${icon(goal.met ? "holds" : "later")}
       <span>${inWords(app, goal) || html`<code>${goal.text}</code>`}</span>
       <span class="hidden">${goal.met ? "(met)" : "(not met)"}</span></li>`;
-  return html`<section class="goals ${verdict.passed ? "solved" : ""}">
+  const isDone = isExercise(app) ? isSolved(app) : isFinished;
+  return html`<section class="goals ${isDone ? "solved" : ""}">
     <h2 aria-live="polite">${progress(app)}</h2>
     <ul>${goals.map(item)}</ul>
   </section>`;
@@ -145,6 +147,7 @@ export function progress(app: App): string {
   const goals = goalsOf(app);
   const count = `${goals.filter(({ met }) => met).length} of ${goals.length} met`;
   if (!isExercise(app)) return `Expectations: ${count}`;
+  if (hasForbiddenWipe(app)) return "Not solved: this exercise does not allow a wipe";
   if (isSolved(app)) return `Solved. Goals: ${count}`;
   return goals.every(({ met }) => met) ? "Goals met, but another check fails" : `Goals: ${count}`;
 }

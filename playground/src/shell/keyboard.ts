@@ -8,6 +8,7 @@ import type { ClusterApp } from "../live/cluster";
 import { move, type Unit } from "../model/navigation";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
+import { hasAnswerToSave, saveAnswer } from "./exercise-parts";
 import { closeMenu } from "./menu";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
 import { backToTimeline, showsTimeline } from "./trace-timeline";
@@ -21,6 +22,7 @@ const list: [string[], string][] = [
   [["Home", "End"], "First or last event"],
   [["+", "−"], "Faster or slower"],
   [["Ctrl Z", "Ctrl Y"], "Undo or redo"],
+  [["Ctrl S"], "Save your answer to an exercise"],
   [["N", "B"], "Next or previous lesson page or library scenario"],
   [["P"], "Present in full screen; Esc exits"],
   [["Page ↑", "Page ↓"], "Step while presenting; a clicker sends these keys"],
@@ -34,6 +36,12 @@ const list: [string[], string][] = [
 export function listenKeys(app: App & Partial<ClusterApp>): void {
   document.addEventListener("keydown", (e) => {
     if (e.defaultPrevented || e.altKey) return;
+    // The browser would save the page as it was sent, without the answer.
+    if (isSaveKey(e) && hasAnswerToSave(app)) {
+      e.preventDefault();
+      if (!e.repeat) void saveAnswer(app);
+      return;
+    }
     // The overview of a real cluster has no playhead to move, and no scenario to edit.
     if (app.cluster?.showsOverview && e.key !== "Escape") return;
     if (e.key !== "Escape" && isForLibrary(app, e)) return typeIntoSearch(e);
@@ -48,6 +56,12 @@ export function listenKeys(app: App & Partial<ClusterApp>): void {
     if (showsTimeline(app) && e.key !== "?") return;
     if (handleKey(app, e)) e.preventDefault();
   });
+}
+
+function isSaveKey(e: KeyboardEvent): boolean {
+  // With a layout such as the Russian one, browsers go by the position of the key.
+  const isS = e.key.toLowerCase() === "s" || (e.code === "KeyS" && /^[^ -~]$/u.test(e.key));
+  return isS && (e.ctrlKey || e.metaKey) && !e.shiftKey;
 }
 
 /** Whether a key is meant for the library, and so is not a shortcut. */

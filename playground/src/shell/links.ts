@@ -7,6 +7,7 @@ import { sensitiveNotice } from "../model/sensitive";
 import type { SettingsApp } from "../panels/settings-form";
 import type { Offer } from "../state/store";
 import { type SharedLink, shareLink } from "../ui/clipboard";
+import { afterActions, isActing } from "./moves";
 import { displayedPage, gamePage, searchPage } from "./web-page";
 
 /** Some chat apps truncate a link that is longer than this. */
@@ -31,11 +32,12 @@ export function copyRunLink(app: SettingsApp): void {
 
   const current = (): string => address.base + (store.state.short || address.fragment);
   const updated = async (): Promise<string> => {
+    await afterActions(app);
     await session.runTyped();
     await address.write();
     return current();
   };
-  const isOutdated = source === "text" && (session.isTyping || !address.isCurrent);
+  const isOutdated = source === "text" && (session.isTyping || isActing() || !address.isCurrent);
   copyLinkOfRun(app, isOutdated ? updated : current);
 }
 
@@ -61,9 +63,13 @@ function fullLinkNotice(length: number): string {
   return `${notice} Some chat apps truncate links this long, so send the file instead.`;
 }
 
+/** Saves what is on screen once the visitor's earlier clicks have been carried out. */
 export function saveRunPage(app: SettingsApp): void {
-  const search = searchToShare(app);
-  void save(app, search ? searchPage(app, search) : displayedPage(app));
+  const page = afterActions(app).then(() => {
+    const search = searchToShare(app);
+    return search ? searchPage(app, search) : displayedPage(app);
+  });
+  void save(app, page);
 }
 
 /** Returns the search beside an empty run, whose answer is then the only thing worth sending. */

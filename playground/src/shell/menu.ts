@@ -10,7 +10,7 @@ import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { isolationItems, linkItems } from "../panels/faults";
 import type { Menu } from "../state/store";
 import { menuView } from "../ui/menu";
-import { isExercise } from "./exercise";
+import { isExercise, isWipeForbidden } from "./exercise";
 import { actOnMessage, actOnNode, addStep, delayBy } from "./moves";
 import { askForValue, requestVerb } from "./run-forms";
 
@@ -120,12 +120,15 @@ function nodeItems(app: GameApp, node: number): Offer | undefined {
   // A proposer leads by proposing.
   const lead: [string, () => void][] =
     describe.nodes[node].leads && !verb ? [["Make this node lead", act(Deed.Lead)]] : [];
+  const wipe: [string, () => void][] = isWipeForbidden(app)
+    ? []
+    : [["Crash and wipe the disk", act(Deed.Wipe)]];
   const items: [string, () => void][] =
     how === "down"
       ? [["Restart", act(Deed.Restart)]]
       : [
           ["Crash", act(Deed.Crash)],
-          ["Crash and wipe the disk", act(Deed.Wipe)],
+          ...wipe,
           how === "paused" ? ["Resume", act(Deed.Resume)] : ["Pause", act(Deed.Pause)],
           ...lead,
         ];

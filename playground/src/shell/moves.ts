@@ -63,6 +63,13 @@ export function enqueue(app: App, action: () => Promise<void>): void {
     });
 }
 
+/** Resolves once the actions so far have finished, and their run is on screen. */
+export async function afterActions(app: App): Promise<void> {
+  await queue;
+  // Undo and Redo from the keyboard do not use the queue.
+  if (app.store.state.reading && app.run.state.source === "text") await settled(app);
+}
+
 async function settled(app: App): Promise<void> {
   while (!app.run.isSettled || app.experiment.waiting > 0)
     await new Promise(requestAnimationFrame);

@@ -114,12 +114,8 @@ function takeOver(app: SettingsApp): void {
     // At the end of a run there is nothing to drop, so the text alone does not show the takeover.
     app.store.set({ continued: app.run.originalText });
     // Undo could not return to a `case` section, so the library's scenario gets a history entry.
-    if (title) app.counterexamples.open(text, { at: Number.MAX_SAFE_INTEGER });
-    else
-      await app.session.rewrite(text, "continued by hand", "", {
-        at: "end",
-        from: state.position,
-      });
+    if (title) return app.counterexamples.open(text, { at: Number.MAX_SAFE_INTEGER });
+    await app.session.rewrite(text, "continued by hand", "", { at: "end", from: state.position });
   });
 }
 

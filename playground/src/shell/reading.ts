@@ -13,13 +13,15 @@ import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import type { Fading } from "../model/faint";
 import { withoutSteps } from "../model/script-edits";
 import type { CompareApp } from "../panels/compare";
+import { shownAnswer } from "../panels/counterexample";
 import { isSearchAlone, searchLine } from "../panels/search-results";
 import type { SettingsApp } from "../panels/settings-form";
 import { icon } from "../ui/icons";
 import { aboutOriginal, changes, ending, moments, oncePerRun, rules } from "./account";
 import { codeLabel } from "./code-label";
 import { isExercise, isSolved } from "./exercise";
-import { areInherited, goalList, progress, unmetExpectations } from "./expectations";
+import { keepMovesInSight, nextExercise, saveButton, tally, wipeNotice } from "./exercise-parts";
+import { areInherited, goalList, unmetExpectations } from "./expectations";
 import { ballotPanel, looksLikeLesson } from "./lesson-look";
 import { enqueue, isActing, isBuilding, isNewRun, shortenAnswer, undo } from "./moves";
 import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
@@ -71,12 +73,14 @@ export function readingPage(app: SettingsApp): TemplateResult {
         ${codeLabel(app)} ${isExercise(app) ? nothing : action}
       </p>
       ${keyed(app.run.originalText, html`<h1 ${ref(scrollToTop)}>${title || untitled.title}</h1>`)}
+      ${shownAnswer(app)}
       ${lead ? html`<p class="about">${lead}</p>` : nothing}
       ${rulesFirst ? derived(rules) : nothing}
       ${selection(app)} ${derived(changes)} ${runSettings(app)}
       ${movesFirst ? settled(goalList) : nothing}
     </div>
-    <div class="afterword" aria-busy=${isActing()}>
+    <div class="afterword ${isExercise(app) ? "peeks" : ""}" aria-busy=${isActing()}
+      ${isExercise(app) ? ref(keepMovesInSight) : nothing}>
       ${
         movesFirst
           ? html`<div class="own-moves" ${ref(revealMoves)}
@@ -85,6 +89,7 @@ export function readingPage(app: SettingsApp): TemplateResult {
       }
       ${unmetFirst ? unmet : nothing}
       <div class="so-far" role="status">${derived(ending)}</div>
+      ${settled(nextExercise)} ${settled(wipeNotice)}
       ${unmetFirst ? nothing : unmet} ${movesFirst ? nothing : settled(goalList)}
       ${searchLine(app)} ${cases(app)} ${rulesFirst ? nothing : derived(rules)}
       ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? ballotPanel(app) : nothing}
@@ -155,21 +160,16 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
       @click=${() => enqueue(app, async () => void (await action()))}>${name}</button>`;
   // A wider screen has this button in its header.
   const copy = html`<button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>`;
-  const save = html`<button class="act copy save" ?disabled=${!hasAnswer(session.text)}
-    @click=${app.savePage}>Save your answer</button>`;
-  // On a phone, the goals have scrolled away by the time that the buttons are in sight.
-  const goals = () =>
-    html`<p class="tally">${app.run.state.verdict && app.run.isSettled ? progress(app) : noChange}</p>`;
   const canUndo = session.canUndo || (isExercise(app) && hasAnswer(session.text));
   // An exercise keeps the space for Redo, because a bar that wraps would move every button.
   const hasRedo = session.canRedo || isExercise(app);
   return html`<div class="run-history ${isSolved(app) ? "solved" : ""}"
     role="group" aria-label="Changes">
-    ${isExercise(app) && narrow.matches ? goals() : nothing}
+    ${isExercise(app) ? tally(app) : nothing}
     ${hasUndo ? button("Undo", canUndo, () => undo(app)) : nothing}
     ${button(...wayBack(app))}
     ${hasRedo ? button("Redo", session.canRedo, () => session.redo()) : nothing}
-    ${isExercise(app) ? save : narrow.matches ? copy : nothing}
+    ${isExercise(app) ? saveButton(app) : narrow.matches ? copy : nothing}
   </div>`;
 }
 
@@ -179,7 +179,7 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
   const { askedFrom } = app.counterexamples;
   if (askedFrom) {
     const name = /^explore /m.test(askedFrom.text) ? "Back to the answer" : "Back to your run";
-    return [name, true, () => app.openText(askedFrom.text, askedFrom.view)];
+    return [name, true, () => app.counterexamples.goBack()];
   }
   const dropAnswer = () => shortenAnswer(app, withAnswer(session.text, []));
   if (isExercise(app)) return ["Start again", hasAnswer(session.text), dropAnswer];

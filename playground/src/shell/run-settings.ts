@@ -3,6 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
 import { ref } from "lit-html/directives/ref.js";
+import { askBesideRun } from "../panels/counterexample";
 import { answerBesideRun } from "../panels/settings-answer";
 import {
   proposerStepper,
@@ -34,7 +35,7 @@ function form(app: SettingsApp): TemplateResult {
   const { settings } = app.experiment.current!;
   const inquiry = app.settingsSearch.current;
   const ask = (e: Event): void => {
-    app.settingsSearch.ask();
+    askBesideRun(app);
     const button = e.currentTarget as Element;
     // The answer appears below the button, which can be at the bottom of the screen.
     app.experiment.withSettings(() => requestAnimationFrame(() => revealAnswer(button)));
@@ -47,16 +48,16 @@ function form(app: SettingsApp): TemplateResult {
       </div>
       ${proposerStepper(app)} ${sizeSteppers(app, settings.sizes!)}
     </fieldset>
-    <p class="which-code" role="status">${
-      settings.protocol === "paxos"
-        ? "This run uses the production core, which has every rule, and majorities as its quorums."
-        : html`<b>This run now uses the teaching model</b>, whose rules and quorums can be changed.`
-    }</p>
     <p class="asks">
       <button class="act ask" @click=${ask}>Can this go wrong?</button>
       <span class="quiet">It searches other runs with these settings.</span>
     </p>
-    ${inquiry ? answerBesideRun(app, inquiry) : nothing}`;
+    ${inquiry ? answerBesideRun(app, inquiry) : nothing}
+    <p class="which-code" role="status">${
+      settings.protocol === "paxos"
+        ? "This run uses the production core, which has every rule, and majorities as its quorums."
+        : html`<b>This run now uses the teaching model</b>, whose rules and quorums can be changed.`
+    }</p>`;
 }
 
 function revealAnswer(button: Element): void {

@@ -9,6 +9,7 @@ import { seriesNavigation } from "../learn/paths";
 import { relatedLinks } from "../learn/related";
 import { origin } from "../learn/scenario-diff";
 import { compareButton } from "../panels/compare";
+import { shownAnswer } from "../panels/counterexample";
 import { partitionButton } from "../panels/faults";
 import { nodesButton } from "../panels/nodes";
 import { hasOnlyErrors, withCodeSpans } from "../panels/placeholder";
@@ -59,7 +60,7 @@ export function story(app: FullApp): TemplateResult {
           ${pending ? noChange : html`${shelf}${relatives(app)}`}`)
   }
     ${lesson || level ? html`<p class="lesson-code">${codeLabel(app)}</p>` : nothing}
-    ${level ? nothing : searchLine(app)}
+    ${level ? nothing : searchLine(app)} ${shownAnswer(app)}
     ${
       broken
         ? html`<p class="alarm" role="alert">

@@ -1,4 +1,4 @@
-// Opens and plays the runs that answer "Can this go wrong?". Each is a new entry of the browser's
+// Opens the runs that answer "Can this go wrong?". Each is a new entry of the browser's
 // history, so the run from which the visitor asked stays as it is.
 
 import type { Exploration } from "../engine/abi";
@@ -16,32 +16,69 @@ const PLAYED_SECONDS = 12;
 /** The limit of the search for two chosen values. It suffices for quorums of 2 among 5. */
 const TWO_VALUES_STATES = 200_000;
 
-interface Place {
+/** The run from which the visitor asked. */
+export interface Place {
   text: string;
   view: View;
+  words: string;
+}
+
+/** How a run is shown once it has arrived. */
+export interface Showing {
+  /** `play` plays it up to the failure, and `failure` shows that moment at once. */
+  start?: "play" | "failure";
+  /** The answer that the run illustrates. The first sentence is the verdict. */
+  answer?: string[];
+  /** The default is the run on screen. */
+  from?: Place;
+}
+
+interface Origin {
+  from: Place;
+  answer: string[];
+  /** The origin that the same counterexample had before, if the visitor has asked again from it. */
+  earlier?: Origin | undefined;
 }
 
 export class Counterexamples {
   /** Whether `worst` is searching. */
   prolongs = false;
   /** Set while a requested run has not arrived yet. */
-  private awaited: { from: Place; plays: boolean } | undefined;
-  /** The run from which the visitor asked, by the text of the counterexample. */
-  private origins = new Map<string, Place>();
+  private awaited: { origin: Origin; start: Showing["start"] } | undefined;
+  /** By the text of the counterexample. */
+  private origins = new Map<string, Origin>();
+  /** The texts of the run whose form of settings is unfolded again when the visitor returns. */
+  private withOpenForm: (string | undefined)[] = [];
 
   constructor(
     private store: Store,
     private session: Session,
     private cores: Cores,
     private player: Player,
-    private openText: (text: string, view: View) => void,
+    private openText: (text: string, view: View, words?: string) => void,
   ) {
     store.onFrame(() => this.onArrival());
+    store.onFrame(() => this.onReturn());
   }
 
   /** The visitor's own run, if the one on screen is a counterexample or was made from one. */
   get askedFrom(): Place | undefined {
-    return this.origins.get(this.store.run.originalText);
+    return this.origins.get(this.store.run.originalText)?.from;
+  }
+
+  /** The answer that the run on screen illustrates. It is empty once that run has been changed. */
+  get answer(): string[] {
+    const { run } = this.store;
+    const isUnchanged = run.state.branch === 0 && !this.awaited;
+    return (isUnchanged && this.origins.get(run.originalText)?.answer) || [];
+  }
+
+  /** The run to which the visitor returns from a counterexample that is opened now. */
+  get here(): Place {
+    const { text, position, branch, case: chosen, run, control, words } = this.store.run.state;
+    // A counterexample becomes the visitor's own run only when they change it.
+    const earlier = branch === 0 ? this.askedFrom : undefined;
+    return earlier ?? { text, view: { at: position - 1, case: chosen, run, control }, words };
   }
 
   /**
@@ -68,23 +105,47 @@ export class Counterexamples {
     return typeof found !== "string" && found.counterexample ? found : first;
   }
 
-  /** Opens a run. If `view` selects its beginning, it plays up to the failure. */
-  open(scenario: string, view: View): void {
-    const { text, position } = this.store.run.state;
-    const from = this.askedFrom ?? { text, view: { at: position - 1 } };
+  open(
+    scenario: string,
+    view: View,
+    { start, answer = [], from = this.here }: Showing = {},
+  ): void {
+    const { text, parsed } = this.store.run.state;
+    // The browser's history holds the canonical text.
+    if (this.store.state.showsSettings) this.withOpenForm = [text, parsed?.canonical];
+    this.store.set({ showsSettings: false });
     this.openText(scenario, view);
-    this.store.set({ picture: "cluster" }); // it shows the chosen values side by side
-    this.awaited = { from, plays: view.at === -1 };
+    this.awaited = { origin: { from, answer }, start };
+  }
+
+  /** Returns to the run from which the visitor asked. */
+  goBack(): void {
+    const key = this.store.run.originalText;
+    const { from, earlier } = this.origins.get(key)!;
+    if (earlier) this.origins.set(key, earlier);
+    this.openText(from.text, from.view, from.words);
   }
 
   private onArrival(): void {
-    const { verdict, pending, moved, trace } = this.store.run.state;
+    const { run } = this.store;
+    const { verdict, pending, moved, trace, branches } = run.state;
     if (!this.awaited || !verdict || pending) return;
-    const { from, plays } = this.awaited;
+    const { origin, start } = this.awaited;
     this.awaited = undefined;
-    this.origins.set(this.store.run.originalText, from);
+    // A search from a changed counterexample can find the same counterexample again.
+    const isFromItself = branches.some(({ text }) => text === origin.from.text);
+    if (isFromItself) origin.earlier = this.origins.get(run.originalText);
+    this.origins.set(run.originalText, origin);
     this.store.changed();
-    if (plays && !moved)
-      this.player.playTo(worstViolation(trace) + 1 || trace.count, PLAYED_SECONDS);
+
+    const failure = worstViolation(trace) + 1 || trace.count;
+    if (start === "failure") run.set({ position: failure });
+    if (start === "play" && !moved) this.player.playTo(failure, PLAYED_SECONDS);
+  }
+
+  private onReturn(): void {
+    if (this.awaited || !this.withOpenForm.includes(this.store.run.state.text)) return;
+    this.withOpenForm = [];
+    this.store.set({ showsSettings: true });
   }
 }

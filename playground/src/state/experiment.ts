@@ -1,7 +1,7 @@
 // The state behind the form of settings. The form stores no settings of its own: it reads them from
 // the scenario's text, and each change rewrites that text as a step that can be undone.
 
-import type { Fault, OptionTable } from "../engine/abi";
+import type { Exploration, Fault, OptionTable } from "../engine/abi";
 import type { Cores } from "../engine/cores";
 import { findingOf, isFromSearch } from "../model/failure";
 import type { RuleChange } from "../model/rule-changes";
@@ -67,6 +67,7 @@ export class Experiment {
   showsRules = false;
   /** Changes are applied one at a time, so that two quick clicks both count. */
   private queue: Promise<void>;
+  private awaited: { text: string; onAnswer: (result: Exploration) => void } | undefined;
   private read: (Shown & { settings: Settings; isSearch: boolean }) | undefined;
 
   constructor(
@@ -74,6 +75,7 @@ export class Experiment {
     private session: Session,
     private cores: Cores,
   ) {
+    store.onFrame(() => this.followSearch());
     this.queue = session.core.options().then(
       (table) => {
         this.table = table;
@@ -154,13 +156,30 @@ export class Experiment {
     }));
   }
 
-  /** Replaces the scenario by a search of its settings. A link to it repeats the search. */
-  search(): void {
+  /**
+   * Replaces the scenario by a search of its settings. A link to it repeats the search. `onStart`
+   * is called while the scenario is still on screen, and returns a function that gets the result.
+   */
+  search(onStart: () => (result: Exploration) => void): void {
     this.enqueue(async (_, settings) => {
       if (!settings.sizes) return;
+      const onAnswer = onStart();
+      const text = searchScenario(settings);
       this.session.run.set({ case: 0, run: 0, control: -1 });
-      await this.session.rewrite(searchScenario(settings), "search", "");
+      await this.session.rewrite(text, "search", "");
+      this.awaited = { text, onAnswer };
     });
+  }
+
+  /** Reports the result of `search`, unless the visitor has changed or left that search. */
+  private followSearch(): void {
+    if (!this.awaited) return;
+    const { text, onAnswer } = this.awaited;
+    const { run } = this.store;
+    const hasLeft = this.session.text !== text || run !== this.session.run;
+    const result = run.isSettled ? run.state.verdict?.explorations[0] : undefined;
+    if (hasLeft || result) this.awaited = undefined;
+    if (result && !hasLeft) onAnswer(result);
   }
 
   /** Calls `use` with the settings, once the earlier changes have been applied. */

@@ -46,6 +46,7 @@ export class Question {
   running: { search: number; states: number } | undefined;
   private round = 0;
   private core: Core | undefined;
+  private onFound: (result: Exploration) => void = () => undefined;
 
   constructor(
     private store: Store,
@@ -64,8 +65,12 @@ export class Question {
     return this.answer.stopped || (cut && this.round + 1 < LIMITS.length);
   }
 
-  /** Starts the searches from the current position. The run must have finished simulating. */
-  ask(): void {
+  /**
+   * Starts the searches from the current position. The run must have finished simulating.
+   * `onFound` gets a violation, unless the visitor has moved on by then.
+   */
+  ask(onFound: (result: Exploration) => void): void {
+    this.onFound = onFound;
     const { trace, position } = this.session.run.state;
     this.about = { trace, position };
     this.searches = [];
@@ -105,13 +110,20 @@ export class Question {
       const result = await this.explore(asked.text, running);
       if (running !== this.running) return;
       if (typeof result === "string") return this.end({ is: "failed", reason: result });
-      if (result.violation) return this.end({ is: "found", result });
+      if (result.violation) return this.found(result);
       // Continue even if this search hit its limit. The next search allows more faults, so it may
       // find a violation in fewer steps.
       this.searches[effort] = { result, words: asked.words ?? "" };
     }
     const finished = this.searches.every((s) => s.result.complete);
     this.end(finished ? { is: "none" } : { is: "unfinished", stopped: false });
+  }
+
+  private found(result: Exploration): void {
+    this.end({ is: "found", result });
+    const { trace, position } = this.store.run.state;
+    const isWaiting = trace === this.about!.trace && position === this.about!.position;
+    if (isWaiting && !this.session.isTyping) this.onFound(result);
   }
 
   private explore(text: string, progress: { states: number }): Promise<Exploration | string> {

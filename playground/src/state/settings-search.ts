@@ -41,8 +41,9 @@ export class SettingsSearch {
     return applies ? this.latest : undefined;
   }
 
-  ask(): void {
-    this.experiment.withSettings((settings) => void this.search(settings));
+  /** Starts a search. `onAnswer` gets its result, unless the visitor has moved on by then. */
+  ask(onAnswer: (result: Exploration) => void): void {
+    this.experiment.withSettings((settings) => void this.search(settings, onAnswer));
   }
 
   stop(): void {
@@ -50,8 +51,12 @@ export class SettingsSearch {
     this.close();
   }
 
-  private async search(settings: Settings): Promise<void> {
+  private async search(
+    settings: Settings,
+    onAnswer: (result: Exploration) => void,
+  ): Promise<void> {
     this.close();
+    const { text } = this.store.run.state;
     const inquiry: Inquiry = { scenario: searchScenario(settings) };
     const onProgress = (progress: Exploration): void => {
       inquiry.progress = progress;
@@ -60,7 +65,11 @@ export class SettingsSearch {
     const { core, result } = startSearch(this.cores, inquiry.scenario, 0, onProgress);
     [this.latest, this.core] = [inquiry, core];
     inquiry.result = await result;
-    if (this.core === core) this.close();
+    if (this.core !== core) return;
+    this.close();
+    // Someone who has continued the run in the meantime must not lose it in the middle of a click.
+    const isWaiting = this.store.run.state.text === text && this.store.state.reading;
+    if (isWaiting && typeof inquiry.result !== "string") onAnswer(inquiry.result);
   }
 
   private close(): void {

@@ -33,6 +33,11 @@ test("a goal is put into words only if they say the same", () => {
     "not A1 accepted tea": "A1 never accepts tea",
     "A1.accepted_value = $&": "A1's last vote is for $&",
     "A1 accepted tea before chosen milk": "A1 accepts tea before milk is chosen",
+    "not A3 received prepare": "A3 never receives a prepare",
+    "not A1 received accept from P2": "A1 never receives an accept from P2",
+    "P2 received promise from A3 before P2 sent accept":
+      "P2 receives a promise from A3 before P2 sends an accept",
+    "not A1 received accept from P1 P2": "",
     "not A1 accepted tea before chosen milk": "",
     "A1.accepted_value != tea": "",
     "A1.accepted_value = nil": "",

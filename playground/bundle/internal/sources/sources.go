@@ -41,11 +41,14 @@ var sourcePaths = []string{
 	"core", "go.mod", "playground/bundle", "playground/icon.png",
 	"playground/icon.svg", "playground/index.html", "playground/lessons",
 	"playground/levels", "playground/package-lock.json", "playground/panels.css",
-	"playground/src", "playground/style.css", "wasm/synod", codeTable,
+	"playground/src", "playground/style.css", "wasm/synod", codeTable, teachingGuide,
 }
 
-// codeTable is the only page of the manual that the playground shows too.
-const codeTable = "playground/docs/course-to-code.md"
+// The playground shows parts of these pages of the manual too.
+const (
+	codeTable     = "playground/docs/course-to-code.md"
+	teachingGuide = "playground/docs/teaching.md"
+)
 
 // Hash returns a hash of the names and contents of the page's source files.
 func Hash(root fs.FS) (string, error) {
@@ -83,7 +86,7 @@ func isSourceFile(name string) bool {
 	case ".css", ".html", ".json", ".mod", ".png", ".svg", ".synod", ".ts":
 		return true
 	case ".md":
-		return strings.HasPrefix(name, "playground/lessons/") || name == codeTable
+		return strings.HasPrefix(name, "playground/lessons/") || name == codeTable || name == teachingGuide
 	}
 	return false
 }

@@ -1,0 +1,127 @@
+package tests
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+// twoValuesTask is an exercise whose goal is a violation. The last of twoValuesClicks solves it.
+const twoValuesTask = `title Without phase 1
+protocol textbook phase1=skip
+proposers P1 P2
+acceptors A1 A2 A3
+schedule by-hand
+expect breaks chosen-once
+`
+
+var twoValuesClicks = []string{
+	namedButton("P1 proposes tea"), element(".delivery.next"),
+	namedButton("P2 proposes milk"), element(".delivery.next"),
+}
+
+func TestSolvedExerciseLooksSolvedWhereverItIsScrolled(t *testing.T) {
+	t.Parallel()
+	for _, v := range []viewport{lowLaptop, {360, 640, true}, {width: 844, height: 390}} {
+		p := openShared(t, v, linkOf(t, []byte(twoValuesTask)))
+		p.change(v, twoValuesClicks...)
+		for _, top := range []string{"0", "9999"} {
+			p.do(`for (const id of ["story", "stage"]) document.getElementById(id).scrollTop = ` + top)
+			p.wait(fullyVisible(".solved .tally"))
+		}
+		require.Contains(t, p.text(".ending.solved"), "Two values were chosen")
+		require.Empty(t, p.text(".alarm"))
+		require.Empty(t, p.accessibilityViolations())
+	}
+}
+
+func TestFirstMoveOfALongExerciseIsVisibleOnAPhoneAndTheKeyboardReachesTheRest(t *testing.T) {
+	t.Parallel()
+	long := strings.Replace(homework, "about ", "about "+strings.Repeat("Read this first. ", 30), 1)
+	for _, v := range []viewport{shortPhone, {width: 320, height: 568}} {
+		p := openShared(t, v, linkOf(t, []byte(long)))
+		p.wait(fullyVisible("h1") + " && " + fullyVisible(".delivery") + " && " + fullyVisible(".tally"))
+
+		p.do(firstDeliveryJS + ".focus({ preventScroll: true })")
+		for range 6 {
+			p.typeText(kb.Tab)
+			p.wait(fullyVisible(":focus"))
+		}
+	}
+}
+
+func TestEveryWayOfSavingAnAnswerIncludesTheLastClick(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newTeacher(t, synodCommand(t), twoValuesTask)
+	key := func(modifier string) string {
+		return `if (document.body.dispatchEvent(new KeyboardEvent("keydown",
+			{ key: "s", ` + modifier + `: true, bubbles: true, cancelable: true })))
+			throw new Error("the browser would save the page itself")`
+	}
+	for _, save := range []string{element(".save") + ".click()", key("ctrlKey"), key("metaKey")} {
+		p := openShared(t, desktop, linkOf(t, []byte(twoValuesTask)))
+		p.change(desktop, twoValuesClicks[:3]...)
+		p.do(recordPageJS)
+		p.do(twoValuesClicks[3] + ".click(); " + save)
+		p.wait("window.savedPage")
+
+		answer := filepath.Join(t.TempDir(), "ann.html")
+		testenv.WriteFile(t, answer, []byte(eval[string](p, "window.savedPage")))
+		require.Contains(t, c.run("run", "--task", c.task, answer), "ann.html: passed")
+	}
+}
+
+func TestSaveKeySaysThatAnUntouchedExerciseHasNoAnswer(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, desktop, linkOf(t, []byte(twoValuesTask)))
+	p.typeText("s", chromedp.KeyModifiers(kb.ModifierCtrl))
+	p.awaitToast("no answer to save")
+}
+
+func TestExerciseAboutABrokenLogNeitherOffersNorAcceptsAWipe(t *testing.T) {
+	t.Parallel()
+	const nodes = "\nservers S1 S2 S3\nschedule by-hand\n"
+	const goal = "expect S1 is down\n"
+	for protocol, allows := range map[string]bool{
+		"textbook-log commit=any":                     false,
+		"textbook-log commit=same-number reads=lease": true,
+	} {
+		p := openShared(t, desktop, linkOf(t, []byte("protocol "+protocol+nodes+goal)))
+		require.Equal(t, allows, !strings.Contains(p.visibleText(), "cannot wipe"), protocol)
+		p.tap(desktop, discJS("S1"))
+		p.wait(menuEntry("Crash"))
+		require.Equal(t, allows, eval[bool](p, "!!"+menuEntry("Crash and wipe the disk")), protocol)
+
+		answer := "protocol " + protocol + nodes + "# The answer begins here.\nwipe S1\n" + goal
+		p = openShared(t, desktop, linkOf(t, []byte(answer)))
+		require.Equal(t, []bool{true}, p.goals())
+		require.Equal(t, allows, p.text(".solved") != "", protocol)
+	}
+}
+
+func TestLearnOffersTheExercisesOfTheGuideAndLeadsFromOneToTheNext(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, shortPhone, "#learn")
+	p.do(element(".exercises summary") + ".focus()")
+	p.typeText(kb.Enter)
+	require.Equal(t, 5, eval[int](p, `document.querySelectorAll(".exercises li").length`))
+	require.Empty(t, p.accessibilityViolations())
+	p.typeText(kb.Tab + kb.Enter)
+	p.awaitText("h1", "A majority is enough")
+	p.awaitChange()
+	require.NotContains(t, p.text(".goals"), "expect")
+
+	next := element(".next-moves .next")
+	p.change(shortPhone, next, next, next, next)
+	require.Contains(t, p.text(".tally"), "Solved")
+	p.change(shortPhone, namedButton("Next exercise"))
+	p.awaitText("h1", "A vote is not a decision")
+	p.wait(fullyVisible("h1") + " && " + fullyVisible(".next-moves .next"))
+}
