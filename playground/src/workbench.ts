@@ -39,6 +39,7 @@ import { deliverOnClick, isActing } from "./shell/moves";
 import { narrow, pickers } from "./shell/pickers";
 import { board, tables } from "./shell/picture-parts";
 import { transport } from "./shell/playback";
+import { listenPointing } from "./shell/pointed";
 import { fading } from "./shell/reading";
 import { isLecture, listenStage, sentence, stageButtons } from "./shell/stage";
 import { story } from "./shell/summary";
@@ -495,6 +496,7 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   });
   new ResizeObserver(drawCluster).observe(element("picture"));
   listenStage(app);
+  listenPointing(() => store.changed());
   listenPictures();
   listenKeys(app);
   listenDrops(app);

@@ -245,6 +245,14 @@ export function pillSize(g: Geometry, label: string): Size {
 /** The positions along a link, as fractions, at which a message may be drawn while paused. */
 const STOPS = Array.from({ length: 19 }, (_, i) => 0.05 + i * 0.05);
 
+/** Returns the points of a message's link at which it may rest, the middle ones first. */
+export function stopsOf(g: Geometry, { from, to }: FrameMessage): Point[] {
+  const fromMiddle = (fraction: number) => Math.abs(fraction - 0.5);
+  return STOPS.toSorted((a, b) => fromMiddle(a) - fromMiddle(b)).map((f) =>
+    along(g, from, to, f),
+  );
+}
+
 /**
  * Places the messages of a paused run so that each can be read and clicked. Each message moves
  * along its link to the point where it overlaps least with the obstacles and with the messages

@@ -6,6 +6,8 @@ import { colourOf } from "./colour";
 import { clientSize, type Geometry, type Point, shorten } from "./geometry";
 
 const CROWN = "M-10 6 L-12 -6 L-5.5 -1 L0 -9 L5.5 -1 L12 -6 L10 6 Z";
+/** How far a crown reaches above the center of its disc, as a share of the radius. */
+export const CROWN_TOP = 0.71;
 const PAUSE = "M-3.5 -6 V5 M3.5 -6 V5";
 const POWER = "M0 -8 V-1 M-4.6 -5 A6.8 6.8 0 1 0 4.6 -5";
 

@@ -4,28 +4,16 @@
 
 import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
-import { type Cluster, type FrameMessage, type FrameNode, WHOLE } from "../engine/frame";
+import { type Cluster, type FrameMessage, type FrameNode, isPulse } from "../engine/frame";
 import { cardsOf, quorumColours } from "./cards";
 import { colourOf } from "./colour";
 import { describeNode, details } from "./details";
-import {
-  along,
-  clientSize,
-  type Geometry,
-  messagePoint,
-  type Point,
-  pillSize,
-  spread,
-} from "./geometry";
-import { acceptedTag, clientBox, serverDisc } from "./node";
+import { along, clientSize, type Geometry, messagePoint, type Point, pillSize } from "./geometry";
+import { DOT_TARGET, type LabelOptions, placeMessages } from "./labels";
+import { acceptedTag, CROWN_TOP, clientBox, serverDisc } from "./node";
 
-export interface ClusterOptions {
-  /** Whether the view steps from state to state, for people who prefer reduced motion. */
-  reducedMotion: boolean;
-  /** Whether the messages stand still. They are then spread out so that they do not overlap. */
-  resting?: boolean;
-  /** The id of a highlighted message, and the index of a highlighted node. */
-  selected: number | undefined;
+export interface ClusterOptions extends LabelOptions {
+  /** The index of a highlighted node. */
   selectedNode?: number | undefined;
   /** The nodes that the user is asked to click. Their tooltips are always shown. */
   suggested?: FrameNode[] | undefined;
@@ -61,10 +49,6 @@ export function clusterView(
   const messages = cluster.messages
     .filter((m) => g.places[m.from] && g.places[m.to])
     .map((m) => (m.held ? { ...m, label: `${m.label} · delayed` } : m));
-  // The highlighted message comes last, so that no other covers it.
-  const wanted = messages
-    .filter((m) => !m.heartbeat && (!m.faint || m.id === options.selected))
-    .sort((a, b) => Number(a.id === options.selected) - Number(b.id === options.selected));
   const blocks = shown.map((n) => details(cluster, n, g));
   const disc = { width: 2 * g.radius, height: 2 * g.radius };
   const taken = shown.map((n) => {
@@ -74,13 +58,12 @@ export function clusterView(
   taken.push(...blocks.map(({ box }) => box));
   const cards = cardsOf(cluster, g, taken);
   const reserved = cards.map(({ box }) => box);
-  const rests = options.resting
-    ? spread(g, wanted.filter((m) => !m.lost).reverse(), taken, reserved, options.reducedMotion)
-    : undefined;
-  // A message that has found no place beside the cards becomes a dot, rather than cover one.
-  const labelled = wanted.filter((m) => !rests || m.lost || rests.has(m));
-  const faint = messages.filter((m) => (m.faint || !m.heartbeat) && !labelled.includes(m));
-  const point = (m: FrameMessage) => rests?.get(m) ?? messagePoint(g, m, options.reducedMotion);
+  const { labels, dots, peeks } = placeMessages(
+    g,
+    messages.filter((m) => !isPulse(m)),
+    { taken, reserved },
+    options,
+  );
   const moves = !options.reducedMotion || options.resting;
   // On a phone, the messages of Play have to cross the logs, so they pass behind them.
   const behind = g.compact && !g.detailed;
@@ -99,27 +82,29 @@ export function clusterView(
     ${sides.length > 1 ? sides.map((side) => island(g, side)) : nothing}
     ${repeat(links, String, ([a, b]) => link(cluster, g, [a, b], apart(a, b), options))}
     <g class="inert" aria-hidden="true">
-      ${moves ? labelled.map((m) => trail(g, m, point(m))) : nothing}
-      ${
-        options.reducedMotion
-          ? nothing
-          : messages.filter((m) => m.heartbeat).map((m) => pulse(g, m))
-      }
+      ${moves ? [...labels].map(([m, point]) => trail(g, m, point)) : nothing}
+      ${[...peeks.keys()].map((m) => trail(g, m, dots.get(m)!))}
+      ${options.reducedMotion ? nothing : messages.filter(isPulse).map((m) => pulse(g, m))}
     </g>
-    <g aria-hidden="true">${faint.map((m) => dot(g, m, options))}</g>
+    <g aria-hidden="true">${repeat(
+      [...dots],
+      ([m]) => m.id,
+      ([m, point]) => dot(g, m, point, options),
+    )}</g>
     ${cards.map(({ ties }) => ties)}
     ${behind ? nothing : beside}
     <g aria-hidden="true">
       ${repeat(
-        labelled,
-        (m) => m.id,
-        (m) => message(g, m, point(m), options),
+        [...labels],
+        ([m]) => m.id,
+        ([m, point]) => message(g, m, point, options),
       )}
     </g>
     ${behind ? beside : nothing}
     ${cards.map(({ view }) => view)}
     ${repeat(shown, String, (n) => nodeView(cluster, n, g, options))}
     <g class="inert" aria-hidden="true">${shown.map((n) => acceptedTag(nodes[n]!, g.places[n]!, g))}</g>
+    ${[...peeks].map(([m, point]) => peek(g, m, dots.get(m)!, point, options))}
   </svg>`;
 }
 
@@ -256,8 +241,11 @@ function nodeView(
   const verb = options.verb(node);
   if (!verb) return svg`<g class=${classes} transform=${transform}>${shape}</g>`;
   const press = (event: Event) => options.onNode(index, event);
-  // The tooltip keeps clear of the node's status and log.
-  const drop = (side === "below" ? -1 : 1) * (g.radius + (g.compact ? -2 : 2));
+  // The tooltip keeps clear of the node's status and log. Above a small node, it must also leave
+  // the crown in sight.
+  const rim = g.radius + (g.compact ? -2 : 2);
+  const aboveCrown = CROWN_TOP * g.radius + (g.compact ? 11 : 14);
+  const drop = side === "below" ? -Math.max(rim, aboveCrown) : rim;
   return svg`<g class=${classes} transform=${transform} role="button" tabindex="0"
     aria-label="${verb} ${node.name} (${describeNode(cluster, node, g)})"
     @click=${press} @keydown=${pressOnKey}>
@@ -286,13 +274,31 @@ function pulse(g: Geometry, m: FrameMessage): SVGTemplateResult {
     transform=${at(messagePoint(g, m, false))} />`;
 }
 
-/** Draws a faint message. It stays short of the middle of its link, to keep clear of replies. */
-function dot(g: Geometry, m: FrameMessage, options: ClusterOptions): SVGTemplateResult {
-  const point = along(g, m.from, m.to, (m.position / WHOLE) * (0.4 + 0.08 * (m.id % 7)));
-  return svg`<g class="message faint ${colourOf(m.owner)}" transform=${at(point)}
-    @click=${(event: Event) => options.onMessage(m.id, event)}>
+/** Draws a message without its label. */
+function dot(
+  g: Geometry,
+  m: FrameMessage,
+  point: Point,
+  options: ClusterOptions,
+): SVGTemplateResult {
+  return svg`<g class="message faint ${m.older ? "older" : ""} ${colourOf(m.owner)}" transform=${at(point)}
+    data-sends=${m.id} @click=${(event: Event) => options.onMessage(m.id, event)}>
     <title .textContent=${m.label}></title>
-    <circle class="target" r="9" /><circle class="dot" r=${g.compact ? 3 : 4.5} />
+    <circle class="target" r=${DOT_TARGET / 2} /><circle class="dot" r=${g.compact ? 3 : 4.5} />
+  </g>`;
+}
+
+/** Draws the label of a dot that the user points at, above everything else. */
+function peek(
+  g: Geometry,
+  m: FrameMessage,
+  dot: Point,
+  point: Point,
+  options: ClusterOptions,
+): SVGTemplateResult {
+  return svg`<g class="peek inert ${colourOf(m.owner)}" aria-hidden="true">
+    <path class="leader-line" d=${line(dot, point)} />
+    ${message(g, m, point, options)}
   </g>`;
 }
 

@@ -186,11 +186,20 @@ export interface FrameMessage extends Route {
   /** The kind of the entry that the message carries. */
   kind?: FrameCell["kind"];
   heartbeat?: boolean;
+  /** Whether the message only repeats a vote. Like a heartbeat, it is drawn as a moving dot. */
+  repeat?: boolean;
   held?: boolean;
   /** Whether the message is lost or heading for a cut link. The user can no longer act on it. */
   doomed?: boolean;
   /** Whether the message is drawn as a faint dot, without its label. */
   faint?: boolean;
+  /** Whether the message belongs to an older ballot, so that it gives way to the other labels. */
+  older?: boolean;
+}
+
+/** Whether a message is drawn as a moving dot, on which the user cannot act. */
+export function isPulse(m: FrameMessage): boolean {
+  return Boolean(m.heartbeat || m.repeat);
 }
 
 /** The space-time diagram between two times. */

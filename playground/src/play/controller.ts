@@ -2,7 +2,7 @@
 
 import { clamp } from "../cluster/geometry";
 import type { Core } from "../engine/core";
-import { type Finding, type Frame, type FrameMessage, WHOLE } from "../engine/frame";
+import { type Finding, type Frame, type FrameMessage, isPulse, WHOLE } from "../engine/frame";
 import { encode, withChecksum } from "../engine/link";
 import { addressOf } from "../engine/site";
 import { PLAY } from "../state/screens";
@@ -264,7 +264,7 @@ export class Controller {
 
   /** Selects the next message in flight, or lets time run until there is one. */
   catchMessage(): void {
-    const all = this.run.frame?.messages.filter((m) => !m.heartbeat && !m.doomed) ?? [];
+    const all = this.run.frame?.messages.filter((m) => !isPulse(m) && !m.doomed) ?? [];
     const { selected } = this;
     if (selected)
       return this.select({ message: all[(all.indexOf(selected) + 1) % all.length]!.id });
@@ -437,7 +437,7 @@ export class Controller {
 
 /** Whether a message is far enough from both nodes to be seen in full. */
 function isCatchable(m: FrameMessage): boolean {
-  return !m.heartbeat && !m.doomed && Math.abs(m.position / WHOLE - 0.55) < 0.2;
+  return !isPulse(m) && !m.doomed && Math.abs(m.position / WHOLE - 0.55) < 0.2;
 }
 
 function reason(error: unknown): string {

@@ -15,6 +15,10 @@ const TERMS: [term: TemplateResult | string, meaning: string][] = [
   [box("chosen repeats", "x=1"), "A client's retry of an earlier write. It has no effect."],
   [box("chosen", "–"), "A no-op: an empty entry, which only fills a slot."],
   [box("lost", "?"), "An entry that a damaged disk has lost."],
+  [
+    "Dot",
+    "A heartbeat, or a reply that only repeats a vote. Each vote has one labelled message.",
+  ],
   ["Ballot", "A numbered attempt to lead. A higher ballot overrules a lower one."],
   [
     "Ring",

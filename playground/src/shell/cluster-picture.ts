@@ -10,6 +10,7 @@ import type { Hit } from "../diagram/scene";
 import type { Cluster, Snapshot } from "../engine/frame";
 import { Snapshots } from "../engine/snapshots";
 import { type DiagramsApp, twoDiagrams } from "../learn/two-diagrams";
+import { olderMessages } from "../model/newest-ballot";
 import { clusterAt } from "../model/run-cluster";
 import { hasSlowDisks } from "../model/slow-disks";
 import type { Trace } from "../model/trace";
@@ -18,6 +19,8 @@ import type { SettingsApp } from "../panels/settings-form";
 import type { Picture } from "../state/store";
 import { hidesDisks, wordedRows } from "./lesson-look";
 import { isOpenEnded } from "./moves";
+import { isContinued } from "./next-moves";
+import { pointedMessages } from "./pointed";
 import { fading } from "./reading";
 
 /** The most lines of state that a node shows, unless a lesson specifies the rows. */
@@ -71,9 +74,27 @@ function compose(app: SettingsApp, snapshot: Snapshot, playhead: number): Cluste
     fading: fading(app),
   });
   for (const [n, node] of cluster.nodes.entries()) node.hidden = state.hidden.includes(n);
+  markOlderMessages(app, cluster, snapshot.events);
   cluster.syncsByHand = hasSlowDisks(state.text) && isOpenEnded(app);
   if (hidesDisks(app)) cluster.nodes = cluster.nodes.map(({ stored: _, ...node }) => node);
   return conceal(cluster, app.lessons.hidden);
+}
+
+/** In a run by hand, the messages of all ballots wait in the picture together. */
+function markOlderMessages(app: SettingsApp, { messages }: Cluster, position: number): void {
+  // A lesson's text refers to the labels that its author saw.
+  if (app.run.state.describe!.schedule !== "by-hand" || app.lessons.here) return;
+  const { narrator, state } = app.run;
+  const sends = messages.filter((m) => !m.lost).map((m) => m.id);
+  const older = olderMessages(narrator!, sends, position);
+  // Someone who builds a run needs every label of the newest ballot, unless those alone are a crowd.
+  const keepsNewest = isContinued(app) && sends.length - older.size <= (fading(app)?.crowd ?? 0);
+  for (const m of messages) {
+    if (keepsNewest && !older.has(m.id)) m.faint = false;
+    // The story of a recorded run is about the messages that will arrive, however old they are.
+    const arrives = state.layout!.arrowOf(m.id)!.end >= 0;
+    m.older = older.has(m.id) && !arrives;
+  }
 }
 
 function view(app: App, cluster: Cluster, box: Size, pick: OnPick): TemplateResult {
@@ -90,6 +111,7 @@ function view(app: App, cluster: Cluster, box: Size, pick: OnPick): TemplateResu
     reducedMotion: reducedMotion.matches,
     resting: !playing,
     selected: selected?.id,
+    pointed: pointedMessages(),
     selectedNode: selection?.is === "node" ? selection.node : undefined,
     verb: () => SELECT,
     onNode: (node, event) => act({ is: "node", node }, event),

@@ -52,6 +52,7 @@ export function openMessageList(app: GameApp): void {
     .map(({ send, end, from, to }): Menu["items"][0] => [
       `${narrator.node(from)} → ${narrator.node(to)}: ${narrator.label(send)}`,
       () => openMenu(app, { is: "arrow", send, end }, x, y),
+      send,
     ]);
   if (!items.length) return app.session.toast("There is no message to choose at this point.");
   const title = (): string => "Which message?";

@@ -146,7 +146,8 @@ function deliveryButtons(app: App, group: Group, isNext: boolean): TemplateResul
   // A duplicate has the number of its original, and stays for a second click.
   const ids = [...new Set(waiting.map((m) => narrator.trace.message(m.send)))];
   // The invisible caption keeps the button's height while the visible one gets shorter.
-  return html`<button class="act delivery ${isNext ? "next" : ""}" @click=${() => deliver(app, ids)}>
+  return html`<button class="act delivery ${isNext ? "next" : ""}" @click=${() => deliver(app, ids)}
+      data-sends=${waiting.map((m) => m.send).join(" ")}>
       <span>${caption(others.length ? first.replace(/\(.*/, "") : first, waiting)}</span>
       <span class="spacer">${caption(longest, all)}</span>
     </button>
@@ -176,7 +177,8 @@ function singleDeliveries(app: App, { all, waiting }: Group): TemplateResult | t
     const next = waiting.find(isOwn);
     const name = narrator.node(node);
     const label = `Only ${end} ${name}: ${narrator.label((next ?? all.find(isOwn)!).send)}`;
-    return chip(name, label, next && (() => deliver(app, [narrator.trace.message(next.send)])));
+    const act = next && (() => deliver(app, [narrator.trace.message(next.send)]));
+    return chip(name, label, act, next?.send);
   });
   return html`<p class="singles" data-row=${row}>or only ${end} ${buttons}</p>`;
 }
@@ -194,8 +196,14 @@ function holdsControlInPlace(row: number): boolean {
 }
 
 /** Renders a small button. Without an action it looks disabled, but can keep the focus. */
-function chip(name: string, label: string, act: (() => void) | undefined): TemplateResult {
-  return html`<button aria-label=${label} aria-disabled=${!act} @click=${act}>${name}</button>`;
+function chip(
+  name: string,
+  label: string,
+  act: (() => void) | undefined,
+  send?: number,
+): TemplateResult {
+  return html`<button aria-label=${label} aria-disabled=${!act} data-sends=${send ?? nothing}
+    @click=${act}>${name}</button>`;
 }
 
 function proposalButtons(app: App, isNext: boolean): TemplateResult[] {

@@ -97,7 +97,8 @@ export function readingPage(app: SettingsApp): TemplateResult {
       ${isExercise(app) ? nothing : workbench}
       ${notation(app)}
       <p class="quiet about-rings">Green rings mark the first quorum that chose the value.</p>
-      <p class="quiet about-dots">Faint dots are messages that arrive later, or never.</p>
+      <p class="quiet about-dots">Faint dots are messages that arrive later, or never.
+        Point at one to see its label.</p>
     </div>
     ${history(app)}`;
 }

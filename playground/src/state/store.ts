@@ -34,7 +34,8 @@ export interface Menu {
   y: number;
   /** Called in every frame, because the title may include a text that is still being fetched. */
   title(): string;
-  items: [string, () => void][];
+  /** An item that stands for a message also has the event that sent it. */
+  items: [text: string, act: () => void, send?: number][];
   /** The element that had the focus before and gets it back. */
   from: Element | null;
 }

@@ -1,6 +1,6 @@
 // A pop-up menu that works by mouse, touch and keyboard.
 
-import { html, type TemplateResult } from "lit-html";
+import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import type { Menu } from "../state/store";
 
@@ -21,9 +21,10 @@ export function menuView(open: Omit<Menu, "from">, close: () => void): TemplateR
     >
       <p>${title}</p>
       ${open.items.map(
-        ([text, act]) =>
+        ([text, act, send]) =>
           html`<button
             role="menuitem"
+            data-sends=${send ?? nothing}
             @click=${() => {
               close();
               act();

@@ -93,6 +93,7 @@ func (t *Timeline) applyAccept(s *clusterState, r *trace.Record) {
 	c := logEntryFromRecord(r)
 	c.proposer = t.ballotOwnerOfRecord(r)
 	c.votes = check.SetOf(r.Node)
+	n.sentVotesBallot = trace.NoNumber
 	n.adoptBallot(r.Ballot, c.proposer, r.At)
 	t.storeEntry(s, n, c)
 	// Below the highest slot that a promise reported, a leader proposes only reported values and

@@ -14,6 +14,7 @@ type inFlightMessage struct {
 	lostAt        int64 // when it was lost, or none
 	lossRecord    int   // its Lose record
 	isHeldBack    bool
+	repeatsVotes  bool   // whether it is an accepted message whose votes an earlier one has
 	fromLeader    bool   // whether its sender was the leader when it was sent
 	senderLogEnd  int64  // the sender's highest slot plus 1, at the time of sending
 	senderGaps    uint16 // the slots in which it had not voted; see nodeState.gaps
@@ -45,11 +46,17 @@ func (t *Timeline) applySend(s *clusterState, r *trace.Record) {
 		s.inFlight = slices.Delete(s.inFlight, 0, 1)
 	}
 	from := &s.nodes[r.From]
+	repeatsVotes := false
+	if t.isVoteInPlay(r) {
+		repeatsVotes = from.sentVotesBallot == r.Ballot
+		from.sentVotesBallot = r.Ballot
+	}
 	s.inFlight = append(s.inFlight,
 		inFlightMessage{
 			sendRecord:   s.nextRecord - 1,
 			startTime:    r.At,
 			lostAt:       none,
+			repeatsVotes: repeatsVotes,
 			fromLeader:   from.role == roleLeader,
 			senderLogEnd: from.logEnd,
 			senderGaps:   from.gaps(),
@@ -128,6 +135,7 @@ func (t *Timeline) applyMessageLoss(s *clusterState, r *trace.Record) {
 	}
 	f.lostAt = r.At
 	f.lossRecord = s.nextRecord - 1
+	t.passOnLostVotes(s, f)
 	if t.playsInRealTime && s.nodes[r.From].cutLinks.Has(r.To) &&
 		r.At == t.trace.Records[f.sendRecord].At {
 		// In the trace, the message is lost as soon as it is sent. The picture lets it travel as
@@ -187,6 +195,7 @@ func (t *Timeline) writeMessageJSON(w *jsonWriter, s *clusterState, f *inFlightM
 	w.String("label", t.messageLabel(s, r))
 	w.writeStringIfNotEmpty("kind", t.kindOfEntry(t.firstEntryInMessage(s, r)))
 	w.writeBoolIfTrue("heartbeat", t.isHeartbeat(r))
+	w.writeBoolIfTrue("repeat", f.repeatsVotes && !f.isHeldBack)
 	w.writeBoolIfTrue("held", f.isHeldBack)
 	w.writeBoolIfTrue("lost", f.lostAt != none && s.now >= f.lostAt)
 	w.Close('}')

@@ -54,7 +54,7 @@ type frame struct {
 	Messages []struct {
 		ID, From, To, Position int
 		Label                  string
-		Held, Lost             bool
+		Held, Lost, Repeat     bool
 	}
 }
 

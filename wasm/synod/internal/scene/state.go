@@ -83,6 +83,7 @@ type nodeState struct {
 	logEnd           int64 // the highest slot in recentEntries, plus 1
 	executedSlots    int64 // it has all entries up to this slot
 	executedCommands trace.History
+	sentVotesBallot  int64 // the ballot in which it has sent all its votes, or NoNumber; see votes.go
 
 	lastRequestRecord int // for a client, the record of its last command
 	lastReplyRecord   int // for a client, the record of the last reply
@@ -102,6 +103,7 @@ func newClusterState(nodes int, members check.Set) clusterState {
 		s.nodes[i] = nodeState{
 			ballot:            trace.NoNumber,
 			ballotOwner:       trace.NoNode,
+			sentVotesBallot:   trace.NoNumber,
 			lastRequestRecord: none,
 			lastReplyRecord:   none,
 		}
