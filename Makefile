@@ -286,7 +286,7 @@ bench-explore:
 	.ci/setup spin
 	go -C native/bench run -pgo=auto ./explore
 
-## bench-page: measure the page's load time, frame rate and memory; PLAY sets the duration
+## bench-page: judge the page by its CPU time, and measure its memory; PLAY sets the duration
 PLAY ?= 10m
 bench-page: bin/page.zip
 	SYNOD_PAGE='$(clone)/bin/page.zip' SYNOD_PLAY=$(PLAY) \

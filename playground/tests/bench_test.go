@@ -38,14 +38,53 @@ expect agree
 // benchTable is the table that `make bench-page` prints.
 type benchTable struct{ lines []string }
 
+// add adds a row without a verdict.
 func (f *benchTable) add(what, measured, goal string) {
-	f.lines = append(f.lines, fmt.Sprintf("%-56s %-16s %s", what, measured, goal))
+	f.lines = append(f.lines, fmt.Sprintf("%-60s %-16s %s", what, measured, goal))
 }
+
+// judge adds a CPU time, and says whether it meets its goal. Wall times get no verdict, because they
+// depend on whatever else the machine is doing.
+func (f *benchTable) judge(what string, cpu, goal time.Duration) {
+	verdict := "met"
+	if cpu >= goal {
+		verdict = "MISSED"
+	}
+	f.add(what+", CPU time", milliseconds(cpu), fmt.Sprintf("%-8s %s", milliseconds(goal), verdict))
+}
+
+func milliseconds(d time.Duration) string { return fmt.Sprintf("%.0f ms", d.Seconds()*1000) }
 
 // seconds formats a time in milliseconds as seconds.
 func seconds(ms float64) string { return fmt.Sprintf("%.1f s", ms/1000) }
 
-// BenchmarkPage measures the page and prints each result next to its goal; see `make bench-page`.
+// cpuTimeOf returns the CPU time that the tabs and their workers use while work runs. The
+// browser reports it in steps of 10 ms.
+func cpuTimeOf(b testing.TB, work func()) time.Duration {
+	before := rendererCPUTimes(b)
+	work()
+
+	var sum float64
+	for process, now := range rendererCPUTimes(b) {
+		sum += now - before[process]
+	}
+	return time.Duration(sum * float64(time.Second))
+}
+
+// rendererCPUTimes returns the seconds of CPU time of each renderer process, by process ID.
+func rendererCPUTimes(b testing.TB) map[int64]float64 {
+	all, err := chromedp.CallBrowser(browser, systeminfo.GetProcessInfo, cdp.Empty{})
+	require.NoError(b, err)
+	times := map[int64]float64{}
+	for _, process := range all.ProcessInfo {
+		if process.Type == "renderer" {
+			times[process.ID] = process.CPUTime
+		}
+	}
+	return times
+}
+
+// BenchmarkPage measures the page, and judges it by its CPU time; see `make bench-page`.
 // SYNOD_PLAY sets how long a run plays for the memory measurement.
 func BenchmarkPage(b *testing.B) {
 	play, err := time.ParseDuration(os.Getenv("SYNOD_PLAY"))
@@ -54,31 +93,36 @@ func BenchmarkPage(b *testing.B) {
 	}
 	var f benchTable
 	f.add("", "measured", "goal")
-	open(b, desktop, "") // warm up: a browser's first tab is always slow
-	p := navigate(b, desktop, address, "")
-	f.add("first picture, from a node on this machine", seconds(eval[float64](p, firstPictureMsJS)),
-		"1 s")
+	open(b, desktop, "").awaitPrefetch() // warm up: a browser's first tab is always slow
+
+	var p *tab
+	f.judge("first picture", cpuTimeOf(b, func() {
+		p = navigate(b, desktop, address, "")
+		eval[float64](p, firstPictureMsJS)
+	}), time.Second)
 	p.pauseCluster()
-	server := serveStatic(b, makeSite(b), fast4G)
-	p = navigate(b, desktop, server.URL, "")
-	ms := eval[float64](p, firstPictureMsJS)
-	f.add("first picture, 9 Mbit/s, a server that packs nothing", seconds(ms), "5 s")
-	p.pauseCluster()
-	benchSlowLink(b, &f)
+
+	benchSlowLinks(b, &f)
 	benchCluster(b, &f)
 	benchLarge(b, &f)
 	benchPlay(b, &f, play)
 	fmt.Println("\n" + strings.Join(f.lines, "\n"))
 }
 
-// benchSlowLink measures Play's start on a slow link, with a server that sends Brotli.
-func benchSlowLink(b *testing.B, f *benchTable) {
-	server := serveStatic(b, "", slow4G)
-	server.setHandler(playground.New(site, playground.Options{}).ServeHTTP)
-	p := navigate(b, desktop, server.URL, "")
-	f.add("first picture, 1.6 Mbit/s", seconds(eval[float64](p, firstPictureMsJS)), "2 s")
+// benchSlowLinks measures Play's start on simulated links. The tests limit its bytes instead.
+func benchSlowLinks(b *testing.B, f *benchTable) {
+	plain := serveStatic(b, makeSite(b), fast4G)
+	p := navigate(b, desktop, plain.URL, "")
+	f.add("first picture, 9 Mbit/s, no compression, wall time",
+		seconds(eval[float64](p, firstPictureMsJS)), "")
+	p.pauseCluster()
+
+	node := serveStatic(b, "", slow4G)
+	node.setHandler(playground.New(site, playground.Options{}).ServeHTTP)
+	p = navigate(b, desktop, node.URL, "")
+	f.add("first picture, 1.6 Mbit/s, wall time", seconds(eval[float64](p, firstPictureMsJS)), "")
 	p.wait(coreHasLoaded)
-	f.add("cluster running", seconds(eval[float64](p, `performance.now()`)), "")
+	f.add("cluster running, 1.6 Mbit/s, wall time", seconds(eval[float64](p, `performance.now()`)), "")
 	p.pauseCluster()
 }
 
@@ -89,23 +133,16 @@ func (p *tab) pauseCluster() { p.do(playControl("Pause") + "?.click()") }
 // and responds to navigation.
 func benchLarge(b *testing.B, f *benchTable) {
 	p := open(b, desktop, "")
-	times := eval[[]float64](p, `new Promise((done) => {
-		const title = document.querySelector("h1").textContent, from = performance.now();
-		let first;
-		location.hash = "`+linkOf(b, []byte(largeScenario))+`";
-		const look = () => {
-			const shown = document.querySelector("h1").textContent !== title;
-			if (shown) first ??= performance.now() - from;
-			if (shown && !document.querySelector(".scrub.running"))
-				return done([first, performance.now() - from]);
-			requestAnimationFrame(look);
-		};
-		look();
-	})`)
-	events := p.eventCount()
-	require.Greater(b, events, 100_000)
-	f.add("100,000 events: first picture", seconds(times[0]), "1 s")
-	f.add("100,000 events: all judged", seconds(times[1]), "5 s")
+	p.awaitPrefetch()
+	first := cpuTimeOf(b, func() {
+		p.awaitFrame(`location.hash = "`+linkOf(b, []byte(largeScenario))+`"`,
+			textOf("h1")+`.includes("hundred thousand")`)
+	})
+	rest := cpuTimeOf(b, func() { p.awaitFrame("", `!document.querySelector(".scrub.running")`) })
+	require.Greater(b, p.eventCount(), 100_000)
+	f.judge("100,000 events: first picture", first, time.Second)
+	f.judge("100,000 events: all judged", first+rest, 5*time.Second)
+
 	_, err := chromedp.Call(p.ctx, performance.Enable,
 		performance.EnableParams{TimeDomain: "threadTicks"})
 	require.NoError(b, err)
@@ -126,28 +163,24 @@ func benchLarge(b *testing.B, f *benchTable) {
 func (p *tab) benchFrames(f *benchTable, name, move string) {
 	const count = 200
 	before := p.metrics()
-	frames := eval[[]float64](p, `new Promise((done) => {
-		const canvas = document.querySelector("#diagram"), frames = [];
+	eval[bool](p, `new Promise((done) => {
+		const canvas = document.querySelector("#diagram");
 		const slider = document.querySelector(".scrub input");
-		let i = 0, last = performance.now();
-		const frame = (now) => {
-			frames.push(now - last);
-			last = now;
-			if (++i > `+strconv.Itoa(count)+`) return done(frames.slice(1).sort((a, b) => a - b));
+		let i = 0;
+		const frame = () => {
+			if (++i > `+strconv.Itoa(count)+`) return done(true);
 			`+move+`;
 			requestAnimationFrame(frame);
 		};
 		requestAnimationFrame(frame);
 	})`)
 	after := p.metrics()
-	perFrame := func(metric string) string {
-		return fmt.Sprintf("%.1f ms", (after[metric]-before[metric])*1000/count)
+	perFrame := func(metric string) time.Duration {
+		return time.Duration((after[metric] - before[metric]) * float64(time.Second) / count)
 	}
 	f.add("100,000 events: "+name, "", "")
-	f.add("  script per frame, CPU time", perFrame("ScriptDuration"), "10 ms")
-	f.add("  total per frame with layout and painting, CPU time", perFrame("TaskDuration"), "")
-	f.add("  time between frames, median and worst",
-		fmt.Sprintf("%.0f ms, %.0f ms", frames[len(frames)/2], frames[len(frames)-1]), "17 ms")
+	f.judge("  script per frame", perFrame("ScriptDuration"), 10*time.Millisecond)
+	f.add("  with layout and painting, CPU time", milliseconds(perFrame("TaskDuration")), "")
 }
 
 // metrics returns Chromium's counters for the tab's main thread. Durations are in seconds.

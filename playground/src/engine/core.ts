@@ -49,11 +49,6 @@ export class Core {
     if (s.run === this.runs) this.onStream(s);
   }
 
-  /** Creates another core in the same worker, for live runs. */
-  sibling(): Core {
-    return this.cores.create(() => undefined);
-  }
-
   /** Frees this core. It must not be used afterward. */
   close(): void {
     this.leave();

@@ -9,7 +9,6 @@ import { Deed } from "../engine/core.gen";
 import type { Finding, Frame } from "../engine/frame";
 import type { Plan } from "./actions";
 import { Script } from "./script";
-import { Standby } from "./standby";
 
 /**
  * The simulated time at which a new cluster is first shown. By then it has a leader and a log, and
@@ -42,7 +41,6 @@ export class LiveRun {
   private historyEnd = 0;
   private queue: Promise<unknown> = Promise.resolve();
   private pending = 0;
-  private standby = new Standby(() => this.core.sibling());
 
   constructor(private core: Core) {}
 
@@ -94,8 +92,7 @@ export class LiveRun {
         return TOO_LONG;
       }
       if (this.rewound) {
-        const halfway = await this.standby.swap(this.core, script, this.at);
-        await this.replay(script, this.at + 1, halfway);
+        await this.replay(script, this.at + 1);
       } else {
         await this.core.live("appendLive", script.text(), steps.length);
         this.script = script;
@@ -111,11 +108,9 @@ export class LiveRun {
     return step.replace(/^lose /, "");
   }
 
-  /** Runs a script up to time `end`. `halfway` is a core that has already begun to run it. */
-  private async replay(script: Script, end: number, halfway?: Core): Promise<void> {
-    await this.standby.reset();
-    if (halfway) this.core = halfway;
-    else await this.core.live("openLive", script.text());
+  /** Runs a script up to time `end`. */
+  private async replay(script: Script, end: number): Promise<void> {
+    await this.core.live("openLive", script.text());
     this.script = script;
     this.end = 0;
     this.over = false;
@@ -148,7 +143,6 @@ export class LiveRun {
     this.frame = frame;
     this.at = at;
     this.end = Math.max(this.end, at);
-    this.standby.follow(this.script, this.end);
   }
 
   /** Runs the requests one at a time, so that the playhead cannot move in the middle of one. */

@@ -13,8 +13,6 @@ const MAX_LENGTH = 65_000;
 
 const UNTIL = /^until (\d+)(m?s)$/;
 const ACTION = /^at (\d+)ms try (.*)/;
-/** Matches a wipe or a command with a size, for which a run must be prepared from its start. */
-const CHANGES_SETUP = /\b(wipe|of)\s/i;
 
 export class Script {
   readonly title: string | undefined;
@@ -76,17 +74,6 @@ export class Script {
   lastStep(words: string, time: number): string | undefined {
     return this.actions.filter(({ at, step }) => at < time && step.startsWith(words)).at(-1)
       ?.step;
-  }
-
-  /**
-   * Counts the lines that follow those of an earlier script. It returns undefined if a live run of
-   * that script cannot take them, which happens only with a link that was written by hand.
-   */
-  countAppended(earlier: Script): number | undefined {
-    const added = this.lines.slice(earlier.lines.length);
-    const fits = (line: string) => ACTION.test(line) && !CHANGES_SETUP.test(line);
-    const isPrefix = earlier.lines.every((line, i) => line === this.lines[i]);
-    return isPrefix && added.every(fits) ? added.length : undefined;
   }
 
   /** Returns the script without the actions at and after a time. */
