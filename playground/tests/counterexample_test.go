@@ -49,7 +49,7 @@ func TestKnownMistakeThatTheSearchMissesIsShownWithThatRemark(t *testing.T) {
 	p.awaitShownAnswer("known mistake")
 	require.Contains(t, p.text(".shown-answer"), "The search found no violation")
 	require.Contains(t, p.text(".trail"), "L-04")
-	p.wait(fullyVisible(".decision"))
+	require.Contains(t, p.text(".decision"), "Two values are chosen")
 	require.Empty(t, p.accessibilityViolations())
 }
 

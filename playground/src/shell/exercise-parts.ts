@@ -67,5 +67,7 @@ function measurePeek(): void {
   const { top, height } = afterword.getBoundingClientRect();
   const delivery = afterword.querySelector(".delivery")?.getBoundingClientRect();
   const peek = Math.max(PEEK_PIXELS, delivery ? delivery.bottom - top + 4 : 0);
-  afterword.style.setProperty("--bottom", `${bar.offsetHeight + Math.min(0, peek - height)}px`);
+  const { style } = document.getElementById("stage")!;
+  style.setProperty("--bar-height", `${bar.offsetHeight}px`);
+  style.setProperty("--below-fold", `${Math.max(0, height - peek)}px`);
 }

@@ -9,7 +9,7 @@ import { type Settings, twoValuesScenario } from "../model/settings";
 import type { Player } from "./player";
 import { startSearch } from "./question";
 import type { Session } from "./session";
-import type { Store } from "./store";
+import type { Picture, Store } from "./store";
 
 /** The longest time that a failing run takes to play. */
 const PLAYED_SECONDS = 12;
@@ -21,6 +21,7 @@ export interface Place {
   text: string;
   view: View;
   words: string;
+  picture: Picture | undefined;
 }
 
 /** How a run is shown once it has arrived. */
@@ -76,9 +77,12 @@ export class Counterexamples {
   /** The run to which the visitor returns from a counterexample that is opened now. */
   get here(): Place {
     const { text, position, branch, case: chosen, run, control, words } = this.store.run.state;
+    const { picture } = this.store.state;
     // A counterexample becomes the visitor's own run only when they change it.
     const earlier = branch === 0 ? this.askedFrom : undefined;
-    return earlier ?? { text, view: { at: position - 1, case: chosen, run, control }, words };
+    return (
+      earlier ?? { text, view: { at: position - 1, case: chosen, run, control }, words, picture }
+    );
   }
 
   /**
@@ -124,6 +128,7 @@ export class Counterexamples {
     const { from, earlier } = this.origins.get(key)!;
     if (earlier) this.origins.set(key, earlier);
     this.openText(from.text, from.view, from.words);
+    this.store.set({ picture: from.picture });
   }
 
   private onArrival(): void {
