@@ -183,6 +183,7 @@ var releasedAddresses = []string{
 	"native/docs/containers.md",
 	"native/docs/monitoring.md",
 	"native/docs/reference/metrics.md",
+	"native/docs/upgrade-older.md#the-npm-package",
 	"wasm/README.md",
 	"wasm/docs/replica.md",
 	"wasm/npm/REPLICATED-operations.md",
