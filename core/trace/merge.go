@@ -34,6 +34,7 @@ type nodeEventQueue struct {
 	nextIndex       int   // index of the first unmerged event
 	lastSeq         int64 // sequence number of the last event received
 	lastEventTime   int64
+	lastHeardTime   int64 // when another node last received a message from this one
 	clockOffset     int64 // offset to add to the node's clock
 	streamStartTime int64 // time of the first event received, if earlier ones were missed
 	hasReported     bool
@@ -116,6 +117,10 @@ func (r *Reader) queueReportedEvent(l *jsonEvent) {
 		r.queueInferredCrashOrRestart(n, Restart, Returns, l.timeMicros)
 	}
 
+	if l.kind == Deliver {
+		r.noteSender(l, n)
+	}
+
 	if l.messageID != 0 && (l.kind == Send || l.kind == Deliver) {
 		if !r.matchSendAndDelivery(l, n) {
 			return
@@ -129,14 +134,52 @@ func (r *Reader) queueReportedEvent(l *jsonEvent) {
 	q.pending = append(q.pending, r.recordFromJSON(l))
 }
 
+// noteSender records that node n has heard from the sender of a message.
+func (r *Reader) noteSender(l *jsonEvent, n Node) {
+	for sender, name := range r.Log.Nodes {
+		if q := &r.queues[sender]; name == string(l.from) {
+			q.lastHeardTime = max(q.lastHeardTime, l.timeMicros+r.queues[n].clockOffset)
+		}
+	}
+}
+
 // Lose records that a node has stopped responding. If another event arrives from that node, the
 // reader records that the node has returned.
+//
+// The crash gets the time of the node's last sign of life. By the time that an observer misses a
+// node, the others may already have replaced it, and the crash must come before its effects.
 func (r *Reader) Lose(name string) {
 	n := r.internNode([]byte(name))
-	if now := r.newestTime(); n != NoNode && !r.queues[n].unresponsive && now > 0 {
-		r.queues[n].unresponsive = true
-		r.queueInferredCrashOrRestart(n, Crash, Vanishes, now-r.queues[n].clockOffset)
+	if n == NoNode || r.queues[n].unresponsive || r.newestTime() == 0 {
+		return
 	}
+
+	q := &r.queues[n]
+	at := q.lastEventTime
+	if !q.hasReported {
+		// The node was down before the observer connected, so only the others can date its crash.
+		at = max(q.lastHeardTime+1, r.startTime()) - q.clockOffset
+	}
+	q.unresponsive = true
+	r.queueInferredCrashOrRestart(n, Crash, Vanishes, at)
+}
+
+// startTime returns the adjusted time from which the events of all reporting nodes are known.
+func (r *Reader) startTime() int64 {
+	if r.hasBaseTime {
+		return r.baseTime
+	}
+
+	oldest := r.newestTime()
+	allBegun := int64(0)
+	for n := range r.Log.Nodes {
+		q := &r.queues[n]
+		allBegun = max(allBegun, q.streamStartTime+q.clockOffset)
+		if q.nextIndex < len(q.pending) {
+			oldest = min(oldest, q.pending[q.nextIndex].At+q.clockOffset)
+		}
+	}
+	return max(oldest, allBegun)
 }
 
 func (r *Reader) queueInferredCrashOrRestart(n Node, kind Kind, note string, at int64) {

@@ -274,11 +274,40 @@ func TestUnresponsiveNodeAppearsCrashedUntilItReportsAgain(t *testing.T) {
 	r.Take([]byte(b.lines[3]))
 	r.Merge(0)
 	var after []string
-	for _, x := range r.Log.Records[5:] {
+	for _, x := range r.Log.Records[4:] {
 		after = append(after, r.Log.Nodes[x.Node]+" "+x.Kind.String()+" "+r.Log.Names.Text(x.Note))
 	}
-	require.Equal(t, []string{"2 crash " + Vanishes, "1 send ", "2 lose ", "2 restart " + Returns,
-		"2 lead "}, after)
+	require.Equal(t, []string{"2 crash " + Vanishes, "1 deliver ", "1 send ", "2 lose ",
+		"2 restart " + Returns, "2 lead "}, after)
+}
+
+func TestCrashPrecedesTheElectionThatItCauses(t *testing.T) {
+	for name, hasReported := range map[string]bool{"watched": true, "already down": false} {
+		t.Run(name, func(t *testing.T) {
+			old, successor := &fakeNode{name: "1"}, &fakeNode{name: "2"}
+			reportExchange(old, successor, 1, 0, `"slot":1`)
+			successor.report(20_000, `"kind":"promise","ballot":"2.1.2"`)
+			successor.report(25_000, `"kind":"lead","ballot":"2.1.2"`)
+			successor.report(900_000, `"kind":"chosen","slot":2`)
+
+			r := NewReader("1", "2")
+			if hasReported {
+				r.Take([]byte(strings.Join(old.lines, "")))
+			}
+			r.Take([]byte(strings.Join(successor.lines, "")))
+			r.Lose("1")
+			r.Merge(0)
+
+			var kinds []Kind
+			for _, x := range r.Log.Records {
+				if x.Kind == Crash || x.Kind == Promise || x.Kind == Lead {
+					kinds = append(kinds, x.Kind)
+				}
+			}
+			require.Equal(t, []Kind{Crash, Promise, Lead}, kinds)
+			require.NotEqual(t, Crash, r.Log.Records[0].Kind, "the node was heard before its crash")
+		})
+	}
 }
 
 func TestReaderSurvivesCorruptInput(t *testing.T) {
