@@ -42,6 +42,7 @@ func (l *eventLoop) receiveFrames(now paxos.Time, b *inputBatch) error {
 	// This follows the frames, because a peer's last messages would cancel the suspicion.
 	for n := b.stoppedPeers.Next(0); n != paxos.NoNode; n = b.stoppedPeers.Next(n + 1) {
 		if l.replica.IsOpen() {
+			l.traceEvents.PeerStopped(l.replica, n)
 			l.replica.Suspect(now, n)
 		}
 	}

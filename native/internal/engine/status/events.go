@@ -52,6 +52,7 @@ type Events struct {
 	// lastShownByPeer holds, for each peer, the time of the last event for a message from it.
 	lastShownByPeer [paxos.MaxNodes]paxos.Time
 	isLeader        bool
+	isCandidate     bool
 	lastTurnMicros  int64 // the wall-clock time of the previous iteration of the event loop
 
 	lastBallot     paxos.Ballot // a cache, since nearly all events have the same ballot
@@ -376,6 +377,7 @@ func (ev *Events) emitChosen(s paxos.Slot, e *paxos.Entry) {
 
 // Role emits an event if the node has become the leader or has stepped down.
 func (ev *Events) Role(r *recording.Replica) {
+	ev.recordCauseOfCampaign(r)
 	if leads := r.Role() == paxos.Leader; leads != ev.isLeader {
 		ev.isLeader = leads
 		if !ev.scheduleFlightRecorderFlush() {
