@@ -281,26 +281,15 @@ func TestLastMinuteOfTheDemoClusterIncludesAKilledAndAFrozenNode(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	p := startPlay(t)
-	post := func(path string) *http.Response {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, p.pageURL+path, nil)
-		require.NoError(t, err)
-		r.Header.Set("Origin", strings.TrimSuffix(p.pageURL, "/"))
-		answer, err := http.DefaultClient.Do(r)
-		require.NoError(t, err)
-		return answer
-	}
 	lastMinute := func() (m play.LastMinute) {
-		answer := post("last-minute")
-		defer answer.Body.Close()
-		require.Equal(t, http.StatusOK, answer.StatusCode)
-		require.NoError(t, json.NewDecoder(answer.Body).Decode(&m))
+		require.Equal(t, http.StatusOK, p.post(t, "last-minute", &m))
 		return m
 	}
 	put(t, p.client(t), "a", "1")
 	// The request also makes every node write its recording.
 	require.Contains(t, lastMinute().Notice, "keys or values")
 
-	require.NoError(t, post("nodes/1/stop").Body.Close())
+	require.Equal(t, http.StatusNoContent, p.post(t, "nodes/1/stop", nil))
 	frozen := nodePID(t, p.dataDir, 2)
 	require.NoError(t, syscall.Kill(frozen, syscall.SIGSTOP))
 	defer func() { require.NoError(t, syscall.Kill(frozen, syscall.SIGCONT)) }()

@@ -52,7 +52,7 @@ type Events struct {
 	// lastShownByPeer holds, for each peer, the time of the last event for a message from it.
 	lastShownByPeer [paxos.MaxNodes]paxos.Time
 	isLeader        bool
-	isCandidate     bool
+	followed        followedLeader
 	lastTurnMicros  int64 // the wall-clock time of the previous iteration of the event loop
 
 	lastBallot     paxos.Ballot // a cache, since nearly all events have the same ballot
@@ -77,6 +77,7 @@ func NewEvents(c *base.Config, turn *base.Turn) *Events {
 		nodeIDText:   strconv.Itoa(int(c.Node)),
 		rateBudget:   eventBudgetPerPeriod,
 		sampleStride: 1,
+		followed:     followedLeader{id: paxos.NoNode},
 	}
 }
 
@@ -256,6 +257,7 @@ func (ev *Events) passLineToRecorderAndHook() {
 // shown.
 func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	ev.reportedFaults.seenPeers = ev.reportedFaults.seenPeers.With(m.From)
+	ev.noteMessageFrom(m.From)
 
 	first, n := ev.slotsOfMessage(kind, m)
 	var shown bool

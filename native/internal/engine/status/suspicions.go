@@ -2,6 +2,7 @@ package status
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/trace"
@@ -19,21 +20,36 @@ func (ev *Events) PeerStopped(r *recording.Replica, peer paxos.NodeID) {
 	}
 }
 
-// recordCauseOfCampaign records the silent voters, if the node has just become a candidate.
+// followedLeader is the peer that this node has last known as its leader.
+type followedLeader struct {
+	id      paxos.NodeID
+	heardAt paxos.Time
+}
+
+// noteMessageFrom is called for every message that the node sends or receives.
+func (ev *Events) noteMessageFrom(sender paxos.NodeID) {
+	if sender == ev.followed.id {
+		ev.followed.heardAt = ev.loopTurn.Now
+	}
+}
+
+// recordCauseOfCampaign records a suspicion if the node has just become a candidate, and its leader
+// is silent. A leader that hands over is not.
 func (ev *Events) recordCauseOfCampaign(r *recording.Replica) {
-	wasCandidate := ev.isCandidate
-	ev.isCandidate = r.Role() == paxos.Candidate
-	if wasCandidate || !ev.isCandidate {
+	now := ev.loopTurn.Now
+	if leader := r.Leader(); leader != paxos.NoNode && leader != ev.followed.id {
+		ev.followed = followedLeader{leader, now}
+	}
+	if r.Role() != paxos.Candidate || ev.followed.id == paxos.NoNode {
 		return
 	}
 
-	members := r.Members()
-	peers := members.Voters().Without(ev.cfg.Node) &^ members.Witnesses()
-	for peer := peers.Next(0); peer != paxos.NoNode; peer = peers.Next(peer + 1) {
-		if _, lately := r.Heard(peer); !lately {
-			ev.recordEarlySuspicion(peer, "")
-		}
+	// The election timer can run out a little before a whole election timeout has passed.
+	isSilent := time.Duration(now-ev.followed.heardAt) > ev.cfg.Election/2
+	if isSilent && ev.followed.id != ev.cfg.Node {
+		ev.recordEarlySuspicion(ev.followed.id, "")
 	}
+	ev.followed.id = paxos.NoNode
 }
 
 func (ev *Events) recordEarlySuspicion(peer paxos.NodeID, reason string) {

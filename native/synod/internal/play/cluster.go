@@ -38,6 +38,8 @@ type localCluster struct {
 	log   *lineWriter
 	nodes []*localNode
 
+	incidents *incidents
+
 	ctx              context.Context // canceling it shuts down all processes
 	shutDown         context.CancelFunc
 	runningProcesses sync.WaitGroup
@@ -62,6 +64,7 @@ type nodeAddresses struct{ client, peer, http string }
 func newLocalCluster(f *playFlags, dir string, log io.Writer) *localCluster {
 	c := &localCluster{flags: f, dir: dir, log: &lineWriter{out: log}}
 	c.ctx, c.shutDown = context.WithCancel(context.Background())
+	c.incidents = newIncidents(c)
 	for i := range f.nodeCount {
 		c.nodes = append(c.nodes, &localNode{id: i + 1})
 	}
@@ -192,6 +195,7 @@ func (c *localCluster) startNode(n *localNode) error {
 	if restart {
 		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
 			cmd.Process.Pid))
+		c.incidents.noteProcessChange()
 	}
 
 	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd) })
@@ -206,6 +210,9 @@ func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
 	// A clean exit is not reported, because Ctrl-C in a terminal may reach the nodes first.
 	if err != nil && c.ctx.Err() == nil {
 		c.log.writeLine(fmt.Sprintf("node %d has stopped: %v", n.id, err))
+	}
+	if c.ctx.Err() == nil {
+		c.incidents.noteProcessChange()
 	}
 	n.process = nil
 	close(n.exited)

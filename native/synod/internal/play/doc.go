@@ -13,6 +13,12 @@
 // busy machine lengthens it. It is measured until another leader confirms writes, or until the
 // follower has repaired itself or got its vote back through --auto-replace 5s.
 //
+// # Incidents
+//
+// When a step ends, its part of the nodes' recordings is merged in the background. The same happens
+// once the cluster has settled after any other end or restart of a process, or change of leader.
+// Such an incident includes the changes of the minute before it, back to the last step.
+//
 // # Endpoints
 //
 // `synod play` accepts connections only from the local machine, but from any user there. It
@@ -21,7 +27,8 @@
 //   - /cluster.json lists the nodes, with the fields name, trace, kv, client, control and pid. The
 //     page can kill and restart only a node that has control, which holds the path nodes/N. health,
 //     space and observer are those of the leader, or else of another running node. tour holds the
-//     progress and the results of the steps.
+//     progress and the results of the steps. It and each step have the field incident, with the
+//     number of their latest one.
 //   - /nodes/N/trace and /nodes/N/kv are the WebSockets of node N.
 //   - POST /nodes/N/stop, POST /nodes/N/restart, POST /steps/STEP and POST /reset require the
 //     page's own Origin header. They return 204, or 409 with the reason for a failure. A step runs
@@ -29,4 +36,6 @@
 //   - POST /last-minute requires that header too, and does not end a step. It returns what
 //     `synod trace --last 1m` would write, as JSON with the fields trace, link and notice. The last
 //     one tells the sender what the trace holds. It returns 409 if no node has a recording.
+//   - POST /incidents/N is similar, and waits until that incident has been merged. It returns an
+//     [Incident], 204 if there is none because a later one has replaced it, or 409.
 package play

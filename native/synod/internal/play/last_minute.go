@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -26,19 +27,9 @@ type LastMinute struct {
 
 // serveLastMinute merges the nodes' recordings as `synod trace` does.
 func (c *localCluster) serveLastMinute(w http.ResponseWriter, r *http.Request) {
-	recordings := make([]*flight.Recording, len(c.nodes))
-	failures := make([]error, len(c.nodes))
-	var all sync.WaitGroup
-	for i, n := range c.nodes {
-		all.Go(func() { recordings[i], failures[i] = c.recordingOf(r.Context(), n) })
-	}
-	all.Wait()
-
-	// A node whose disk was wiped has no recording, and the account says so.
-	recordings = slices.DeleteFunc(recordings, func(r *flight.Recording) bool { return r == nil })
-	if len(recordings) == 0 {
-		http.Error(w, "no node has a recording: "+errors.Join(failures...).Error(),
-			http.StatusConflict)
+	recordings, err := c.recordings(r.Context())
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
 
@@ -51,6 +42,27 @@ func (c *localCluster) serveLastMinute(w http.ResponseWriter, r *http.Request) {
 		Link:   link,
 		Notice: cli.SensitiveNotice(cli.SensitiveContents(t.Log)),
 	})
+}
+
+// recordings returns the recordings of all nodes that have one.
+func (c *localCluster) recordings(ctx context.Context) ([]*flight.Recording, error) {
+	recordings := make([]*flight.Recording, len(c.nodes))
+	failures := make([]error, len(c.nodes))
+	var all sync.WaitGroup
+	for i, n := range c.nodes {
+		all.Go(func() { recordings[i], failures[i] = c.recordingOf(ctx, n) })
+	}
+	all.Wait()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+
+	// A node whose disk was wiped has no recording, and the account says so.
+	recordings = slices.DeleteFunc(recordings, func(r *flight.Recording) bool { return r == nil })
+	if len(recordings) == 0 {
+		return nil, fmt.Errorf("no node has a recording: %w", errors.Join(failures...))
+	}
+	return recordings, nil
 }
 
 // recordingOf returns the recording of a node, whether it is running, frozen or dead.

@@ -21,6 +21,7 @@ func webUIHandler(c *localCluster) http.Handler {
 	mux.HandleFunc("GET /cluster.json", t.serveClusterJSON)
 	mux.Handle("POST /reset", nodeControlHandler(t.reset))
 	mux.Handle("POST /last-minute", requireOwnPage(c.serveLastMinute))
+	mux.Handle("POST /incidents/{id}", requireOwnPage(c.incidents.serve))
 	for name := range faults {
 		mux.Handle("POST /steps/"+name, nodeControlHandler(func() error { return t.start(name) }))
 	}
@@ -68,6 +69,7 @@ type ListedNode struct {
 func (t *tour) serveClusterJSON(w http.ResponseWriter, r *http.Request) {
 	c := t.cluster
 	view := c.survey(r.Context())
+	c.incidents.noteLeader(view.leader())
 	var nodes []ListedNode
 	for _, n := range c.nodes {
 		nodes = append(nodes, ListedNode{

@@ -33,7 +33,7 @@ func TestOnlySameOriginRequestsMayControlNodes(t *testing.T) {
 	} {
 		paths := []string{"/nodes/1/stop"}
 		if c.want == refused {
-			paths = append(paths, "/nodes/1/restart", "/reset", "/last-minute")
+			paths = append(paths, "/nodes/1/restart", "/reset", "/last-minute", "/incidents/1")
 			for name := range faults {
 				paths = append(paths, "/steps/"+name)
 			}

@@ -62,6 +62,9 @@ The page also offers four steps, which kill the leader, freeze it, damage a file
 while a client writes. Each reports how long writes paused, and reads all of them back. The steps
 need at least three nodes, and are not available with --data-dir.
 
+After a step, a kill or a restart, the page shows a timeline of what happened, and can play any
+election from the messages that the nodes have recorded.
+
 Everything listens on 127.0.0.1 only. The page uses the base port, and node 1 uses the next three
 ports for clients, peers and HTTP. Each further node adds 100 to these. If a port is busy and you
 did not set --base-port, the command uses a free one, and says how to reach the cluster.

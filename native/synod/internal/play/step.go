@@ -32,6 +32,8 @@ type StepReport struct {
 	FaultAt   int64       `json:"fault_at,omitempty"`
 	RevivedAt int64       `json:"revived_at,omitempty"`
 	Result    *StepResult `json:"result,omitempty"` // only in the phase "done"
+	// Incident is the number under which the step's trace is served, once the step has ended.
+	Incident int `json:"incident,omitempty"`
 }
 
 // StepResult holds the measurements of a step that has run to its end.
@@ -94,7 +96,9 @@ func (s *step) run(ctx context.Context) {
 	}
 	// The page can restart a node that an interrupted step leaves stopped, but cannot resume one.
 	err = errors.Join(err, s.cluster.setFrozen(s.victim, false))
+	incident := s.cluster.incidents.endStep(s.progress().Name, s.writer.began, err != nil)
 	s.update(func(r *StepReport) {
+		r.Incident = incident
 		if err != nil {
 			r.Phase, r.Error = "failed", err.Error()
 		} else {

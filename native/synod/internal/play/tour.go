@@ -42,6 +42,8 @@ type TourReport struct {
 	Unavailable string       `json:"unavailable,omitempty"` // why no step can ever run
 	Lost        string       `json:"lost,omitempty"`        // see lostMajority
 	Steps       []StepReport `json:"steps"`
+	// Incident is the number of the latest incident, if it has begun since the last step.
+	Incident int `json:"incident,omitempty"`
 }
 
 func (t *tour) report(v nodeView) TourReport {
@@ -49,6 +51,7 @@ func (t *tour) report(v nodeView) TourReport {
 		Temporary: t.cluster.isTemporary(),
 		Steps:     []StepReport{},
 		Lost:      t.cluster.lostMajority(v),
+		Incident:  t.cluster.incidents.latestByHand(),
 	}
 	if err := t.checkAvailable(); err != nil {
 		r.Unavailable = err.Error()
@@ -113,6 +116,7 @@ func (t *tour) start(name string) error {
 	}
 	var ctx context.Context
 	ctx, s.cancel = context.WithCancelCause(c.ctx)
+	c.incidents.hold()
 	go s.run(ctx)
 
 	t.mu.Lock()
@@ -156,6 +160,9 @@ func (t *tour) reset() error {
 		return errors.New("`synod play` never deletes a --data-dir")
 	}
 	return t.interrupt(func() error {
+		c.incidents.hold()
+		defer c.incidents.clear()
+
 		t.mu.Lock()
 		t.steps = nil
 		t.mu.Unlock()

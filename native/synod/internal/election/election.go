@@ -1,0 +1,121 @@
+// Package election picks the elections out of the merged recordings of a cluster, and turns each
+// into a short replay.
+//
+// A replay has five stages: the failure, the suspicion, prepare, the promises, and the first slot
+// that the new leader has recorded. If a node has to restart before a majority can elect anybody,
+// that is a sixth. Every message in a stage is a record of the log. A stage for which the log has
+// no record is marked as skipped, and its caption says so.
+//
+// # Format
+//
+// A replay is stored as a trace, so that links and saved pages carry it. The trace holds only the
+// records that the stages show. Its account has one line for each stage, which is all that release
+// 0.11 and the commands display. The field "vvalue" of the account's last note holds the [Replay]
+// as JSON, which playground/src/model/election.ts reads.
+package election
+
+import (
+	"time"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// Version is the version of the format. The page shows a trace of another version without a replay.
+const Version = 1
+
+// An Election is a change of leader.
+type Election struct {
+	Replay Replay
+	Log    *trace.Log // the trace that stores the replay
+}
+
+// A Replay tells one election.
+type Replay struct {
+	Version int     `json:"election"`
+	Title   string  `json:"title"`
+	Winner  string  `json:"winner"` // the name of the new leader
+	Stages  []Stage `json:"stages"`
+}
+
+// The names of the stages, in their order.
+const (
+	Failure   = "Failure"
+	Suspicion = "Suspicion"
+	Restart   = "Restart"
+	Prepare   = "Prepare"
+	Promises  = "Promises"
+	FirstSlot = "First slot"
+)
+
+// A Stage is one picture of a replay, with its caption.
+type Stage struct {
+	Name     string `json:"name"`
+	Sentence string `json:"sentence"`
+	Detail   string `json:"detail"`
+	Skipped  bool   `json:"skipped,omitempty"` // the log has no record of this stage
+	// Elapsed is the time since the first stage that has one, as in "54 ms".
+	Elapsed string `json:"elapsed,omitempty"`
+	// Nodes is the cluster at the end of the stage.
+	Nodes    []Node    `json:"nodes"`
+	Messages []Message `json:"messages,omitempty"`
+
+	at      int64 // the time of the stage's note
+	crash   int   // in the stage Failure, the index of the old leader's crash, or none
+	records []int // the indexes of the records that the stage shows
+}
+
+// A Node is the state of one node in a stage.
+type Node struct {
+	Name   string `json:"name"`
+	Role   Role   `json:"role"`
+	Status string `json:"status"`
+	// Owner is the name of the node whose ballot this one has promised.
+	Owner string `json:"owner,omitempty"`
+	// Slot and Entry describe the first slot, if the node has accepted it or knows it to be chosen.
+	Slot   int64  `json:"slot,omitempty"`
+	Entry  string `json:"entry,omitempty"`
+	Chosen bool   `json:"chosen,omitempty"`
+}
+
+// A Role decides how a node is drawn.
+type Role string
+
+// The roles of a node.
+const (
+	Leader    Role = "leader"
+	Candidate Role = "candidate"
+	Follower  Role = "follower"
+	Stopped   Role = "stopped"
+	Silent    Role = "silent"
+	Unknown   Role = "unknown" // the node has recorded nothing during the election
+)
+
+// A Message is a recorded message between two nodes, which it refers to by name.
+type Message struct {
+	ID     uint32 `json:"id"` // as in the trace
+	From   string `json:"from"`
+	To     string `json:"to"`
+	Owner  string `json:"owner"` // of its ballot
+	Label  string `json:"label"`
+	Answer bool   `json:"answer,omitempty"`
+	// Fate is "lost", or "late" if the message has not arrived by the end of the stage, or else "".
+	Fate string `json:"fate,omitempty"`
+}
+
+// Find returns the elections in a log that flight.Merge has written, oldest first. The log's time 0
+// is began. An election that was won before since is left out.
+func Find(log *trace.Log, began, since time.Time) []Election {
+	h := newHistory(log)
+	var elections []Election
+	for _, c := range h.contests() {
+		wonAt := began.Add(time.Duration(h.at(c.won)) * time.Microsecond)
+		// A cluster of one node elects its leader without any message.
+		if wonAt.Before(since) || len(c.prepares)+len(c.answers) == 0 {
+			continue
+		}
+
+		replay := c.replay()
+		elections = append(elections, Election{replay, store(log, began, replay)})
+	}
+	return elections
+}

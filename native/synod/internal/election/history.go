@@ -1,0 +1,135 @@
+package election
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// none is the index of a record that does not exist.
+const none = -1
+
+// A history answers questions about a merged log. It refers to records by their indexes.
+type history struct {
+	*trace.Log
+	ends map[int]int // the delivery or the loss of each send
+}
+
+func newHistory(log *trace.Log) *history {
+	h := &history{Log: log, ends: map[int]int{}}
+	for i, x := range log.Records {
+		if x.Cause != 0 && (x.Kind == trace.Deliver || x.Kind == trace.Lose) {
+			h.ends[int(x.Cause)-1] = i
+		}
+	}
+	return h
+}
+
+func (h *history) at(i int) int64 { return h.Records[i].At }
+
+// first returns the first record from lo on, and before hi, that matches.
+func (h *history) first(lo, hi int, matches func(*trace.Record) bool) int {
+	for i := lo; i < hi; i++ {
+		if matches(&h.Records[i]) {
+			return i
+		}
+	}
+	return none
+}
+
+// last returns the last record from lo on, and before hi, that matches.
+func (h *history) last(lo, hi int, matches func(*trace.Record) bool) int {
+	for i := hi - 1; i >= lo; i-- {
+		if matches(&h.Records[i]) {
+			return i
+		}
+	}
+	return none
+}
+
+// after returns the first record that is later than the given time, or the length of the log.
+func (h *history) after(at int64) int {
+	i, _ := slices.BinarySearchFunc(h.Records, at, func(x trace.Record, at int64) int {
+		if x.At <= at {
+			return -1
+		}
+		return 1
+	})
+	return i
+}
+
+// messageKind returns the kind of a message if x is its first record, and otherwise "". That record
+// is the delivery if the sender's recording is missing.
+func (h *history) messageKind(x *trace.Record) string {
+	isFirst := x.Kind == trace.Send || (x.Kind == trace.Deliver && x.Cause == 0)
+	if !isFirst || x.Type == 0 {
+		return ""
+	}
+	return h.Kinds[x.Type-1]
+}
+
+// arrival returns the record of a message's delivery, given its first record.
+func (h *history) arrival(message int) int {
+	if h.Records[message].Kind == trace.Deliver {
+		return message
+	}
+	if end, found := h.ends[message]; found && h.Records[end].Kind == trace.Deliver {
+		return end
+	}
+	return none
+}
+
+func (h *history) isNote(x *trace.Record, text string) bool {
+	return x.Kind == trace.Note && h.Names.Text(x.Note) == text
+}
+
+func (h *history) sawConnectionClose(x *trace.Record) bool {
+	return h.isNote(x, trace.Suspects) && h.Names.Text(x.Value) == events.ConnectionClosed
+}
+
+// owner returns the node that a ballot belongs to, or trace.NoNode.
+func (h *history) owner(ballot int64) trace.Node {
+	id, ok := trace.OwnerOf(ballot)
+	n := slices.Index(h.Nodes, strconv.Itoa(int(id)))
+	if !ok || n < 0 {
+		return trace.NoNode
+	}
+	return trace.Node(n)
+}
+
+// isHigher compares two ballots. A record holds the negative of a real node's ballot.
+func isHigher(a, b int64) bool { return a < b }
+
+// outage returns the crash that a node has not recovered from before record i.
+func (h *history) outage(n trace.Node, i int) int {
+	last := h.last(0, i, func(x *trace.Record) bool {
+		return x.Node == n && (x.Kind == trace.Crash || isOwnEvent(x))
+	})
+	if last == none || h.Records[last].Kind != trace.Crash {
+		return none
+	}
+	return last
+}
+
+// isOwnEvent reports whether x shows that its node was running. The merger adds the other kinds.
+func isOwnEvent(x *trace.Record) bool { return x.Kind != trace.Crash && x.Kind != trace.Lose }
+
+// pause returns the period in which a node did not run, if it includes the time of record i.
+func (h *history) pause(n trace.Node, i int) (start int64, length time.Duration) {
+	wakes := h.first(i, len(h.Records), func(x *trace.Record) bool {
+		return x.Node == n && h.isNote(x, events.Wakes)
+	})
+	if wakes == none {
+		return 0, 0
+	}
+
+	length, err := time.ParseDuration(h.Names.Text(h.Records[wakes].Value))
+	start = h.at(wakes) - length.Microseconds()
+	if err != nil || start > h.at(i) {
+		return 0, 0
+	}
+	return max(start, 0), length
+}

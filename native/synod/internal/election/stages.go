@@ -1,0 +1,89 @@
+package election
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// This file turns the records of a contest into pictures and captions. The captions use the words
+// of Play, which are in wasm/synod/internal/scene/caption.go.
+
+// A director builds the stages of a contest in turn.
+type director struct {
+	*contest
+	nodes  []Node // the picture so far, by the log's numbers of the nodes
+	stages []Stage
+	title  string // what has happened to the old leader, as a clause, or ""
+}
+
+func (c *contest) replay() Replay {
+	d := &director{contest: c}
+	d.cast()
+
+	failedAt := d.failure()
+	d.suspicion()
+	d.restart(failedAt)
+	d.prepare()
+	d.promises()
+	d.slot()
+	d.setTimes()
+
+	title := d.name(c.winner) + " becomes the leader"
+	if d.title != "" {
+		title = d.title + ", and " + title
+	}
+	return Replay{
+		Version: Version,
+		Title:   say("%s", title),
+		Winner:  c.Nodes[c.winner],
+		Stages:  d.stages,
+	}
+}
+
+// cast draws every node as a follower, unless it has recorded nothing around the election.
+func (d *director) cast() {
+	for n, name := range d.Nodes {
+		node := Node{Name: name, Role: Follower, Status: "follower"}
+		isOwn := func(x *trace.Record) bool { return int(x.Node) == n && isOwnEvent(x) }
+		if d.first(d.start, d.phaseOneEnd(), isOwn) == none {
+			node.Role = Unknown
+			node.Status = "not recorded"
+		}
+		d.nodes = append(d.nodes, node)
+	}
+}
+
+func (d *director) set(n trace.Node, role Role, status string) {
+	d.nodes[n].Role = role
+	d.nodes[n].Status = status
+}
+
+// add ends a stage with the picture as it is now.
+func (d *director) add(s Stage) {
+	s.Nodes = slices.Clone(d.nodes)
+	slices.SortFunc(s.Nodes, func(a, b Node) int { return compareNames(a.Name, b.Name) })
+	d.stages = append(d.stages, s)
+}
+
+func (d *director) skip(name, sentence, detail string) {
+	d.add(Stage{Name: name, Sentence: sentence, Detail: detail, Skipped: true})
+}
+
+// setTimes gives each recorded stage its time since the first, and keeps the stages in order.
+func (d *director) setTimes() {
+	var zero, latest int64
+	hasZero := false
+	for i := range d.stages {
+		s := &d.stages[i]
+		if !s.Skipped && !hasZero {
+			zero = s.at
+			hasZero = true
+		}
+		latest = max(latest, s.at)
+		s.at = latest
+		if !s.Skipped {
+			s.Elapsed = formatMicros(s.at - zero)
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package election
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// maxEntryRunes keeps a long value from filling a link. The picture shows even less of it.
+const maxEntryRunes = 40
+
+func (h *history) name(n trace.Node) string { return "node " + h.Nodes[n] }
+
+// list names some nodes in a sentence, as in "nodes 1, 2 and 3".
+func (h *history) list(nodes []trace.Node) string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, h.Nodes[n])
+	}
+	slices.SortFunc(names, compareNames)
+
+	switch last := len(names) - 1; last {
+	case -1:
+		return "no node"
+	case 0:
+		return "node " + names[0]
+	default:
+		return "nodes " + strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+}
+
+// compareNames orders the names of nodes, which are numbers.
+func compareNames(a, b string) int {
+	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+}
+
+// agree returns the form of a verb whose subject is a list of nodes.
+func agree(nodes []trace.Node, singular, plural string) string {
+	if len(nodes) == 1 {
+		return singular
+	}
+	return plural
+}
+
+// say formats a sentence, and capitalizes it. All of ours begin with an ASCII letter.
+func say(format string, args ...any) string {
+	text := fmt.Sprintf(format, args...)
+	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+func ballotText(ballot int64) string { return string(trace.AppendBallot(nil, ballot)) }
+
+// entryLabel returns the text on an entry in the picture, such as x=1.
+func entryLabel(value string) string {
+	if value == paxos.Noop.String() {
+		return "no-op"
+	}
+	label := []rune(strings.TrimPrefix(value, "put "))
+	if len(label) > maxEntryRunes {
+		return string(label[:maxEntryRunes-1]) + "…"
+	}
+	return string(label)
+}
+
+// entryInWords names an entry in a caption, which does not quote the user's keys and values.
+func entryInWords(value string) string {
+	switch {
+	case value == paxos.Noop.String():
+		return "a no-op"
+	case strings.HasPrefix(value, "put "):
+		return "a client's write"
+	}
+	return "an entry"
+}
+
+func formatMicros(micros int64) string {
+	if micros < 999_500 {
+		return fmt.Sprintf("%d ms", (micros+500)/1000)
+	}
+	return fmt.Sprintf("%.1f s", float64(micros)/1e6)
+}
