@@ -79,8 +79,9 @@ var quickTests = map[string]string{
 	"phones":            "TestPlayScreenKeepsClusterCaptionAndActionsVisibleOnAPhone",
 	"keyboard":          "TestPlayScreenWorksByKeyboardAndWithReducedMotion",
 
-	"real cluster": "TestClickKillsTheLeaderProcessAndASecondClickRestartsIt",
-	"key form":     "TestKeyFormReadsAndWritesKeysOfARealCluster",
+	"real cluster":  "TestClickKillsTheLeaderProcessAndASecondClickRestartsIt",
+	"real election": "TestKilledLeadersElectionIsOneClickAwayAndCanBeSent",
+	"key form":      "TestKeyFormReadsAndWritesKeysOfARealCluster",
 }
 
 func TestEveryFeatureHasABrowserTestThatRunsByDefault(t *testing.T) {

@@ -177,6 +177,7 @@ var pageStyleSheets = []string{
 	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
 	"src/learn/lesson-figure.css", "src/shell/reading.css",
 	"src/timeline/timeline.css", "src/shell/trace-timeline.css",
+	"src/live/incident.css", "src/live/replay.css",
 }
 
 // joinStyleSheets writes the result of minifyStyleSheets to a file.

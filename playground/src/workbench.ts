@@ -43,6 +43,7 @@ import { listenPointing } from "./shell/pointed";
 import { fading } from "./shell/reading";
 import { isLecture, listenStage, sentence, stageButtons } from "./shell/stage";
 import { story } from "./shell/summary";
+import { replayToRead } from "./shell/trace-election";
 import { showAccount } from "./shell/trace-page";
 import { eventsOfMoment, timelinePart } from "./shell/trace-timeline";
 import { entryOf, loadLibrary, loadTexts, textOf } from "./state/catalog";
@@ -386,7 +387,7 @@ function panels(): void {
   beneath(store.state.drawer && overlaid());
   render(library(app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
-  render(timelinePart(app), element("timeline"));
+  render(replayToRead(app)?.screen ?? timelinePart(app), element("timeline"));
   const pictures = describe && !isSearchAlone(app) ? pictureChoice(app) : undefined;
   const menus = narrow.matches ? pickers(app) : nothing;
   render(html`${menus}${detailChoice(app)}${pictures}`, element("detail"));

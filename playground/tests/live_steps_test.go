@@ -46,7 +46,7 @@ func TestStepsOnRealProcessesShowTheirMeasurements(t *testing.T) {
 				", and all " + confirmed.toLocaleString("en") + " confirmed writes";
 		})`, i))
 		require.Regexp(t, want, p.text(".measured"))
-		require.LessOrEqual(t, eval[int](p.tab, visibleControlsJS), 18)
+		require.LessOrEqual(t, eval[int](p.tab, visibleControlsJS), 19)
 		if i == 1 {
 			p.preferReducedMotion()
 			p.do(`new MutationObserver(() => (window.moved ||= !!document.querySelector(".pulse")))

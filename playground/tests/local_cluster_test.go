@@ -63,7 +63,7 @@ func servePageOf(t *testing.T, address string) string {
 	proxy.ErrorLog = log.New(io.Discard, "", 0)
 	mux := http.NewServeMux()
 	mux.Handle("/", playground.New(site, playground.Options{}))
-	const paths = "/cluster.json /trace /kv /nodes/ /steps/ /reset /last-minute"
+	const paths = "/cluster.json /trace /kv /nodes/ /steps/ /reset /last-minute /incidents/"
 	for _, path := range strings.Fields(paths) {
 		mux.Handle(path, proxy)
 	}

@@ -72,6 +72,7 @@ func TestRealClusterFitsItsScreenshot(t *testing.T) {
 	p.finishStep("Kill the leader")
 	p.awaitText(".narration", "3 of 3 nodes are up")
 	p.wait(fullyVisible(".measured") + " && " + fullyVisible(".cluster-view"))
+	p.wait(element(".incident .timeline") + " && " + fullyVisible(".incident-account"))
 	p.screenshot("cluster.webp")
 }
 

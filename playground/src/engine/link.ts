@@ -50,11 +50,14 @@ export async function encode(text: string, view: View = {}): Promise<string> {
  */
 export async function encodeTrace(
   lines: string,
-  at: number,
+  at: number | undefined,
   longest = LONGEST_TRACE,
 ): Promise<string> {
   if (new Blob([lines]).size > DECODED_BYTES) return "";
-  const link = withChecksum(await encode(lines, { at })).replace("#s=", "#t=");
+  const link = withChecksum(await encode(lines, at === undefined ? {} : { at })).replace(
+    "#s=",
+    "#t=",
+  );
   return link.length > longest ? "" : link;
 }
 

@@ -41,8 +41,16 @@ export function invitesKill(cluster: Cluster): boolean {
   return step === steps[0] && !reportOf(cluster, step) && !stoppedMembers(cluster).length;
 }
 
+/** Turns the guide to a step, and the large area to that step's incident. */
+export function chooseStep({ cluster, store }: ClusterApp, step: Step): void {
+  cluster.chosenStep = step.name;
+  cluster.incidents.dismissed = cluster.reports.latest?.tour?.incident ?? 0;
+  cluster.incidents.watched = undefined;
+  store.changed();
+}
+
 export function runStep(app: ClusterApp, step: Step): void {
-  app.cluster.chosenStep = step.name;
+  chooseStep(app, step);
   void request(app, "start the step", `steps/${step.name}`);
 }
 

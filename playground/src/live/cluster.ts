@@ -7,6 +7,7 @@ import type { ExternalRun } from "../state/external-run";
 import type { Run } from "../state/run";
 import type { Listing } from "../state/served-by";
 import type { Store } from "../state/store";
+import { Incidents } from "./incidents";
 import { KeyForm } from "./key-form";
 import { Member, webSocketURL } from "./member";
 import { Reports } from "./report";
@@ -53,6 +54,7 @@ export class Cluster {
   showsHeartbeats = false;
   showsKeys = false;
   readonly reports = new Reports(() => this.onReport());
+  readonly incidents = new Incidents(() => this.store.changed());
   /** The name of the step that the visitor has chosen in this tab. */
   chosenStep: string | undefined;
   /** The actions that `synod play` has not answered yet. */
@@ -88,6 +90,11 @@ export class Cluster {
   /** Whether the overview takes the place of the Workbench's panels. */
   get showsOverview(): boolean {
     return this.store.run === this.run && !this.showsDetails && !this.store.state.staged;
+  }
+
+  /** Whether the overview shows an incident. Someone who edits keys needs to see the logs instead. */
+  get showsIncident(): boolean {
+    return this.showsOverview && !this.showsKeys && this.incidents.id !== 0;
   }
 
   /** Opens the Workbench's views of the cluster's history, or returns to the present. */

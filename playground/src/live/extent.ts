@@ -5,7 +5,7 @@ import { time } from "../model/narration";
 import { countEvents, countNodes, isAbridged } from "../model/trace-account";
 
 /** Says how much a trace from a file or a link holds. */
-export function extentOf(app: App): string {
+export function extentOf(app: Pick<App, "run">): string {
   const { trace, describe } = app.run.state;
   const { skipped = 0, nodes = [] } = describe ?? {};
   const events = countEvents(trace);

@@ -4,8 +4,10 @@ import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { Picture } from "../state/store";
 import type { ClusterApp } from "./cluster";
 import { healthView, verdict } from "./health";
+import { electionView, incidentHeading, incidentToShow, incidentView } from "./incident-view";
 import { saveLastMinute } from "./last-minute";
 import { livePicture } from "./picture";
+import type { Replay } from "./replay";
 import { tourView } from "./tour";
 
 let root: HTMLElement | undefined;
@@ -16,27 +18,52 @@ export function drawOverview(app: ClusterApp): void {
   const isNew = !root;
   root ??= Object.assign(document.createElement("div"), { id: "play" });
   if (!root.isConnected) document.getElementById("top")!.after(root);
+  app.cluster.incidents.follow(incidentToShow(app.cluster));
+  const hadElection = root.querySelector(".election") !== null;
   render(overview(app), root);
+  followElection(app, hadElection);
+
   const scene = root.querySelector<HTMLElement>(".scene")!;
   const redraw = () => app.store.changed();
   if (isNew) new ResizeObserver(redraw).observe(scene);
   const box = { width: scene.clientWidth, height: scene.clientHeight };
-  render(livePicture(app, box, undefined, redraw), scene);
+  render(replayOf(app) ? nothing : livePicture(app, box, undefined, redraw), scene);
+}
+
+function replayOf({ cluster }: ClusterApp): Replay | undefined {
+  return cluster.showsIncident ? cluster.incidents.watched?.replay : undefined;
+}
+
+/** Moves the focus into an election that has just opened, or back to the button that opened it. */
+function followElection(app: ClusterApp, hadElection: boolean): void {
+  const replay = replayOf(app);
+  if (replay && !hadElection) {
+    replay.focus();
+    root!.querySelector(".election")!.scrollIntoView({ block: "start" });
+  }
+  if (!replay && hadElection && document.activeElement === document.body)
+    root!.querySelector<HTMLElement>(".watch")?.focus();
 }
 
 function overview(app: ClusterApp): TemplateResult {
   const { controlled, members, reports, showsKeys } = app.cluster;
   const processes =
     members.length === 1
-      ? "One real process on your machine keeps a log."
-      : `${members.length} real processes on your machine keep one log.`;
+      ? "One real process on your machine runs Paxos to keep a log."
+      : `${members.length} real processes on your machine run Paxos to keep one log.`;
   const title = controlled && !reports.stale ? `${processes} Try to break it.` : verdict(reports);
-  return html`<main class=${controlled ? "guided" : ""}>
+  const replay = replayOf(app);
+  const reviews = app.cluster.showsIncident && !replay;
+  const classes = [controlled && "guided", reviews && "reviewing", replay && "replaying"];
+  return html`<main class=${classes.filter(Boolean).join(" ")}>
     <div class="guide" role="region" aria-label="Guide" tabindex="0">
       <h1 class="problem" .textContent=${title}></h1>
       ${showsKeys ? keys(app) : tourView(app)} ${healthView(reports)}
     </div>
+    ${reviews ? incidentHeading(app) : nothing}
     <div class="scene"></div>
+    ${reviews ? incidentView(app) : nothing}
+    ${replay ? electionView(app, replay) : nothing}
     ${actionBar(app)}
   </main>`;
 }

@@ -45,6 +45,8 @@ export interface StepReport {
   fault_at?: number;
   revived_at?: number;
   result?: StepResult;
+  /** The number of the step's incident, once the step has ended. */
+  incident?: number;
 }
 
 export interface StepResult {
@@ -67,6 +69,8 @@ export interface Report {
     unavailable?: string;
     lost?: "stopped" | "destroyed";
     steps: StepReport[];
+    /** The number of the incident since the last step. */
+    incident?: number;
   };
 }
 
@@ -116,17 +120,22 @@ export class Reports {
     this.changed();
   }
 
-  /** Asks `synod play` for an action. Throws the server's reason if that fails. */
+  /** Asks `synod play` for an action, and then for a report of its effect. */
   async post(path: string): Promise<Response> {
     try {
-      // Under the page's own referrer policy, some browsers would hide the origin from the server.
-      const answer = await fetch(path, { method: "POST", referrerPolicy: "same-origin" });
-      if (!answer.ok) throw new Error((await answer.text()).trim());
-      return answer;
+      return await post(path);
     } finally {
       await this.refresh();
     }
   }
+}
+
+/** Sends a request to `synod play`. Throws the server's reason if that fails. */
+export async function post(path: string): Promise<Response> {
+  // Under the page's own referrer policy, some browsers would hide the origin from the server.
+  const answer = await fetch(path, { method: "POST", referrerPolicy: "same-origin" });
+  if (!answer.ok) throw new Error((await answer.text()).trim());
+  return answer;
 }
 
 /** Returns the nodes' verdict, unless it is known to be out of date. */

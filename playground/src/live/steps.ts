@@ -30,8 +30,8 @@ export const steps: Step[] = [
     during: ({ node }) => `Node ${node} was the leader, and has been killed.`,
     after: ({ node }) => `Node ${node} has restarted, and fetches the writes that it missed.`,
     explain: () =>
-      "When a leader's process dies, its connections close. Synod notices that, and elects " +
-      "another leader at once.",
+      "When a leader's process dies, its connections close. The others notice that, and use " +
+      "Paxos to elect another leader at once.",
     etcd: "etcd first waits for its election timeout. The next step shows what a timeout costs.",
   },
   {

@@ -4,6 +4,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { Offer } from "../state/store";
 import { icon } from "../ui/icons";
 import {
+  chooseStep,
   currentStep,
   reportOf,
   restartAll,
@@ -64,7 +65,7 @@ function explanation(step: Step, report: StepReport, result: StepResult): Templa
   const busy = `This machine is slow or busy: even before the fault, a write took ${before}.`;
   return html`${result.pause_before > SLOW_WRITE_MS ? html`<p class="remark">${busy}</p>` : nothing}
     <p class="reason">${prose(step.explain(report, result))}</p>
-    <p class="reason versus" .textContent=${step.etcd}></p>`;
+    <p class="reason" .textContent=${step.etcd}></p>`;
 }
 
 function offers(app: ClusterApp, step: Step, report: StepReport | undefined): Offer[] {
@@ -135,10 +136,7 @@ function summary({ cluster }: ClusterApp): TemplateResult | typeof nothing {
 function openSteps(app: ClusterApp, from: HTMLElement): void {
   const { cluster, store } = app;
   const items = steps.map((step, i): Offer => {
-    const choose = (): void => {
-      cluster.chosenStep = step.name;
-      store.changed();
-    };
+    const choose = () => chooseStep(app, step);
     return [`${i + 1}. ${step.title}${reportOf(cluster, step)?.result ? " ✓" : ""}`, choose];
   });
   items.push(resetOffer(app));

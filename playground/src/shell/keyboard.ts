@@ -11,6 +11,7 @@ import { icon } from "../ui/icons";
 import { hasAnswerToSave, saveAnswer } from "./exercise-parts";
 import { closeMenu } from "./menu";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
+import { replayToRead } from "./trace-election";
 import { backToTimeline, showsTimeline } from "./trace-timeline";
 
 const list: [string[], string][] = [
@@ -52,8 +53,8 @@ export function listenKeys(app: App & Partial<ClusterApp>): void {
     if (pressOnStage(app, e)) return e.preventDefault();
     if (e.key === "Escape" && handleEscape(app)) return e.preventDefault();
     if (isTyping(e)) return;
-    // A timeline has no playhead either.
-    if (showsTimeline(app) && e.key !== "?") return;
+    // Neither has a timeline, or the replay of an election.
+    if ((showsTimeline(app) || replayToRead(app)) && e.key !== "?") return;
     if (handleKey(app, e)) e.preventDefault();
   });
 }

@@ -1,14 +1,16 @@
 // Hands out a run, a search or a lesson, either as a link or as a page that opens that link.
 
 import type { App } from "../app";
+import { encodeTrace } from "../engine/link";
 import type { WebPage } from "../export/web-page";
+import type { SharedTrace } from "../live/incidents";
 import { FAILURE_TITLE } from "../model/failure";
 import { sensitiveNotice } from "../model/sensitive";
 import type { SettingsApp } from "../panels/settings-form";
 import type { Offer } from "../state/store";
 import { type SharedLink, shareLink } from "../ui/clipboard";
 import { afterActions, isActing } from "./moves";
-import { displayedPage, gamePage, searchPage } from "./web-page";
+import { displayedPage, gamePage, pageOfTrace, searchPage } from "./web-page";
 
 /** Some chat apps truncate a link that is longer than this. */
 const LONG_LINK = 8000;
@@ -86,6 +88,24 @@ export function copySearchLink(app: SettingsApp, scenario: string): void {
     notice: () => ["Link copied. It repeats this search."],
     savePage: () => void save(app, page),
   });
+}
+
+/** Copies the link to a trace that is not open. */
+export function copyTraceLink(app: App, { trace, notice }: SharedTrace): void {
+  const link = async (): Promise<string> => {
+    const fragment = await encodeTrace(trace, undefined);
+    if (!fragment) throw new Error("the trace is too large; save it as a web page");
+    return app.address.base + fragment;
+  };
+  copy(app, {
+    text: link,
+    notice: () => [`Link copied. ${notice}`.trimEnd()],
+    savePage: () => saveTracePage(app, trace),
+  });
+}
+
+export function saveTracePage(app: App, lines: string): void {
+  void save(app, pageOfTrace(app, lines));
 }
 
 /** Copies a sentence about a level of the game, followed by its link. */

@@ -4,6 +4,7 @@ import type { App } from "../app";
 import { paint } from "../diagram/paint";
 import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
+import type { ClusterApp } from "../live/cluster";
 import { hasAccount } from "../model/trace-account";
 import { ROUTINE } from "../panels/causes";
 import type { SettingsApp } from "../panels/settings-form";
@@ -11,6 +12,8 @@ import { missingFrom } from "../play/safeguards";
 import { briefAccount } from "./account";
 import { captionAt } from "./caption";
 import { clusterAtMoment } from "./cluster-picture";
+import { shareIncident } from "./share-incident";
+import { replayToRead } from "./trace-election";
 import { showsTimeline } from "./trace-timeline";
 
 /** A clip moves along the diagram's time axis more slowly than playback, so that it can be read. */
@@ -21,11 +24,14 @@ const CAPTION_STEPS = 20;
 
 /** Opens the Share menu below a button. The code of the exports is fetched on first use. */
 export function share(app: SettingsApp, button: HTMLElement): void {
+  if (hasCluster(app) && shareIncident(app, button)) return;
+
+  replayToRead(app)?.pause();
   app.player.stop(); // share the moment at which the button was pressed
   const shown = {
     sentence: () => sentenceOnScreen(app),
     account: () => briefAccount(app),
-    diagrams: showsTimeline(app) ? undefined : () => diagrams(app),
+    diagrams: showsTimeline(app) || replayToRead(app) ? undefined : () => diagrams(app),
     // A clip shows the cluster view, which a trace with an account does not have.
     footage: hasAccount(app.run.state.trace) ? undefined : () => footage(app),
   };
@@ -33,6 +39,10 @@ export function share(app: SettingsApp, button: HTMLElement): void {
     ({ openShare }) => openShare(app, button, shown),
     () => app.session.toast("The share menu could not be loaded. Check your connection."),
   );
+}
+
+function hasCluster(app: App): app is ClusterApp {
+  return "cluster" in app;
 }
 
 function sentenceOnScreen(app: App): string {

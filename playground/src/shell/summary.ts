@@ -20,6 +20,7 @@ import { codeLabel } from "./code-label";
 import type { FullApp } from "./features";
 import { liveViews } from "./features";
 import { leaveButton, readingPage } from "./reading";
+import { electionPage, replayToRead } from "./trace-election";
 import { tracePage } from "./trace-page";
 
 /** Continues the placeholder in index.html. A shared scenario can be read while the core loads. */
@@ -35,6 +36,8 @@ function welcome(app: App): TemplateResult {
 export function story(app: FullApp): TemplateResult {
   const { describe, broken, errors, pending } = app.run.state;
   const { tab, libraryDocument } = app.store.state;
+  const replay = replayToRead(app);
+  if (replay) return electionPage(app, replay);
   if (app.run.state.source !== "text") {
     const page = tracePage(app, () => liveViews(app)?.traceHeader(app));
     return html`${page}${app.store.state.reading ? nothing : now(app)}`;

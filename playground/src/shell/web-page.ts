@@ -1,18 +1,21 @@
 // Decides what a standalone page opens, and writes the preview that it shows without scripts. The
 // preview tells only what the link holds, so it has neither a learner's answers nor a search's.
 
+import type { App } from "../app";
 import { pageCores } from "../engine/cores";
 import { encode, encodeTrace, withChecksum } from "../engine/link";
 import type { WebPage } from "../export/web-page";
 import { isGame } from "../learn/game";
 import { unmarked } from "../learn/markup";
 import { extentOf } from "../live/extent";
+import { electionOf } from "../model/election";
 import { sensitiveNotice } from "../model/sensitive";
 import { accountOf, withQuotes } from "../model/trace-account";
 import { hasSearch } from "../panels/search-results";
 import { describeSettings } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
 import { inCourse, type Place, place } from "../state/course";
+import { ExternalRun } from "../state/external-run";
 import { ANY_LAYOUT } from "../state/question";
 import { timelineOf } from "../timeline/format";
 import { plainAccount } from "./account";
@@ -27,7 +30,7 @@ const INCIDENT_EVENTS = 150;
 
 /** Returns the page for the run, the search or the lesson on screen. */
 export async function displayedPage(app: SettingsApp): Promise<WebPage> {
-  if (app.run.state.source === "file") return traceWebPage(app);
+  if (app.run.state.source === "file") return traceWebPage(app, app.heading.title);
   if (app.run.state.source === "text") {
     await app.session.runTyped();
     await app.address.write();
@@ -79,7 +82,20 @@ async function runPage(app: SettingsApp, fragment: string): Promise<WebPage> {
   };
 }
 
-async function traceWebPage(app: SettingsApp): Promise<WebPage> {
+/** Returns the page for a trace that is not open, given as JSON lines. */
+export async function pageOfTrace(app: App, lines: string): Promise<WebPage> {
+  const file = new ExternalRun(app.store.newRun(), pageCores(), "file", ACCOUNT_TITLE);
+  try {
+    await file.begin([], 0);
+    await file.core.feed(new TextEncoder().encode(lines));
+    await file.end();
+    return await traceWebPage(file, ACCOUNT_TITLE);
+  } finally {
+    file.core.close();
+  }
+}
+
+async function traceWebPage(app: Pick<App, "run" | "core">, title: string): Promise<WebPage> {
   const { trace, position } = app.run.state;
   // A file can hold a link that is too long to be sent by itself.
   const fragment = await encodeTrace(await app.core.lines(0), position - 1, Infinity);
@@ -91,7 +107,7 @@ async function traceWebPage(app: SettingsApp): Promise<WebPage> {
   const drawn = account.length ? INCIDENT_EVENTS : 0;
   return {
     fragment,
-    title: account.length ? ACCOUNT_TITLE : app.heading.title,
+    title: electionOf(trace)?.title ?? (account.length ? ACCOUNT_TITLE : title),
     timeline,
     explanation: [problem, ...account, extentOf(app)],
     // The diagram has space for only a moment of the period, which may well look healthy.
