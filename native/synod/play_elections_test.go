@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
-	"github.com/synodlab/synod/native/synod/internal/election"
+	"github.com/synodlab/synod/native/internal/election"
 	"github.com/synodlab/synod/native/synod/internal/play"
 )
 
@@ -116,7 +116,7 @@ func (p *playProcess) provokeDuel(t *testing.T) (victim int, in play.Incident) {
 
 	signal(syscall.SIGSTOP, leaderPID)
 	defer signal(syscall.SIGCONT, leaderPID) // a frozen process could not be stopped
-	time.Sleep(900 * time.Millisecond) // the leader's last heartbeat has expired
+	time.Sleep(900 * time.Millisecond)       // the leader's last heartbeat has expired
 	signal(syscall.SIGSTOP, followers...)
 	time.Sleep(500 * time.Millisecond)
 	signal(syscall.SIGCONT, followers...)

@@ -39,9 +39,9 @@ func TestKilledLeadersElectionIsOneClickAwayAndCanBeSent(t *testing.T) {
 	p.wait(fullyVisible(".cluster-view") + " && " + element(".server[role=button]"))
 	require.Empty(t, p.accessibilityViolations())
 
-	// The replay reaches its last stage by itself.
+	// The replay leaves its first stage by itself.
 	p.clickOn(element(".watch"))
-	p.awaitText(".replay-toggle", "Play again")
+	p.wait(element(".replay-stages li:not(:first-child) [aria-current]"))
 	title := p.text("#election-title")
 	require.Regexp(t, `^Node `+victim+` stops, and node \d becomes the leader$`, title)
 	p.clickOn(stageButton("Promises"))
@@ -96,7 +96,7 @@ func TestKillsByHandShowTheirTimelineAndEachElection(t *testing.T) {
 	p.pressEnter()
 	p.awaitText("#election-title", "Node "+victims[1]+" stops")
 	p.wait(`document.activeElement.matches(".replay-toggle")`)
-	p.clickOn(stageButton("First slot"))
+	p.awaitText(".replay-toggle", "Play again")
 	p.awaitText(".replay-caption", "no slot")
 	require.Contains(t, p.text(".replay-stages .skipped:last-child"), "not recorded")
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/election"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/timeline"
 	"github.com/synodlab/synod/native/synod/internal/cli"
-	"github.com/synodlab/synod/native/synod/internal/election"
 )
 
 const (
