@@ -92,7 +92,9 @@ func (c *contest) findMessages() {
 	rivalsFrom := max(c.start, c.after(c.at(c.began)-rivalryMicros))
 	for i := rivalsFrom; i < c.won; i++ {
 		x := &c.Records[i]
-		if c.messageKind(x) == "prepare" && !c.hasLedBefore(x.Ballot) {
+		// A ballot begins with its owner's promise. A prepare message may be a late one of the old
+		// leader instead.
+		if x.Kind == trace.Promise && x.Node == c.owner(x.Ballot) {
 			ballots = append(ballots, x.Ballot)
 			c.began = min(c.began, i)
 		}
@@ -115,12 +117,6 @@ func (c *contest) findMessages() {
 
 // phaseOneEnd returns the first record that is too late to be shown with the promises.
 func (c *contest) phaseOneEnd() int { return min(c.end, c.after(c.at(c.won)+stragglerMicros)) }
-
-// hasLedBefore reports whether a ballot is that of the previous election. Its leader keeps sending
-// prepare to the nodes that have not answered.
-func (c *contest) hasLedBefore(ballot int64) bool {
-	return c.start > 0 && !isHigher(ballot, c.Records[c.start-1].Ballot)
-}
 
 // withMessage adds a message to a list, unless it only repeats one. Of several copies, it keeps the
 // first that arrives before the record end.
@@ -153,7 +149,9 @@ func (c *contest) findOldLeader() {
 	var highest int64
 	for i := range c.began {
 		x := &c.Records[i]
-		hasLed := x.Kind == trace.Lead || x.Kind == trace.StepDown || c.messageKind(x) == "accept"
+		// A leader that steps down may already know its successor's ballot, and then records that.
+		endsTerm := x.Kind == trace.StepDown && x.Node == c.owner(x.Ballot)
+		hasLed := x.Kind == trace.Lead || endsTerm || c.messageKind(x) == "accept"
 		switch {
 		case hasLed && isHigher(x.Ballot, highest):
 			highest = x.Ballot

@@ -245,11 +245,24 @@ func TestLeaderThatWakesLateIsNotTakenForTheNextVictim(t *testing.T) {
 	require.Equal(t, "Node 3 suspects that node 2 has failed.", r.Stages[1].Sentence)
 }
 
+func TestLatePrepareOfTheOldLeaderIsNoRival(t *testing.T) {
+	s := newScript(3)
+	s.pass("prepare", 1, 3, ballot(1, 1))
+	s.event(trace.StepDown, 3, ballot(1, 1))
+	s.kill(1, 2, 3)
+	s.elect(2, 2, 3)
+
+	r := s.only(t).Replay
+	require.Equal(t, "Node 1 stops, and node 2 becomes the leader", r.Title)
+	require.Equal(t, "Prepare | 2>3 prepare 2.1.2", outline(r)[2])
+}
+
 func TestTwoCandidatesAreOneElection(t *testing.T) {
 	for name, ledFirst := range map[string]bool{"refused": false, "deposed": true} {
 		t.Run(name, func(t *testing.T) {
 			s := newScript(3)
 			s.kill(1, 2, 3)
+			s.event(trace.Promise, 2, ballot(2, 2))
 			rival := s.send("prepare", 2, 3, ballot(2, 2), 1)
 			s.end(trace.Deliver, rival)
 			answer := "nack"
