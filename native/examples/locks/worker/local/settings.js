@@ -12,6 +12,7 @@ import { load } from "./packages.js";
  * @property {{ required?: string[] }} [secrets]
  * @property {{ watch_dir?: string | string[] }} [build]
  * @property {{ bindings?: { name: string, class_name: string }[] }} [durable_objects]
+ * @property {{ renamed_classes?: { from: string, to: string }[] }[]} [migrations]
  */
 
 /** The settings that a local run follows, and those that matter only to a deploy. */
@@ -44,4 +45,16 @@ export function warnOfIgnoredSettings(settings) {
  */
 export function objectClasses({ durable_objects }) {
   return [...new Set(durable_objects?.bindings?.map((binding) => binding.class_name))];
+}
+
+/**
+ * Returns the name that a class had before any migration renamed it. Its data moves with it.
+ * @param {Settings} settings
+ * @param {string} name
+ */
+export function firstNameOf({ migrations = [] }, name) {
+  let first = name;
+  for (const { renamed_classes = [] } of migrations.toReversed())
+    first = renamed_classes.find(({ to }) => to === first)?.from ?? first;
+  return first;
 }

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { relative } from "node:path";
-import { objectClasses } from "./settings.js";
+import { firstNameOf, objectClasses } from "./settings.js";
 
 const quote = JSON.stringify;
 
@@ -28,7 +28,8 @@ export function configure(settings, modules, variables, storage) {
 
   const namespaces = objectClasses(settings).map((name) => {
     // The key names the folder of the class's data. Synod 0.11 chose "objects" for the example.
-    const key = name === "Locks" ? "objects" : `objects-${name}`;
+    const first = firstNameOf(settings, name);
+    const key = first === "Locks" ? "objects" : `objects-${first}`;
     return `(className = ${quote(name)}, uniqueKey = ${quote(key)}, enableSql = true)`;
   });
   const embedded = modules.map(
