@@ -41,15 +41,20 @@ func TestEveryRecordedConditionReachesTheAccountWithItsEnd(t *testing.T) {
 	for _, k := range health.Table {
 		all.AddIf(k.Scope != health.OfAssessment, k.Name)
 	}
-	remove := n.engine.AddConditions(func(set *health.Set) { set.Add(all...) })
+	added := all
+	remove := n.engine.AddConditions(func(set *health.Set) { set.Add(added...) })
 	c.eventually("the onset", func() bool { return lineAbout(n, health.AlarmNoSpace) != "" })
 	require.Contains(t, lineAbout(n, health.AlarmNoSpace), "it lasts")
 
-	time.Sleep(time.Second) // the account omits a shorter condition
+	time.Sleep(2 * time.Second) // the account omits a brief condition
 	remove()
 	c.eventually("the end", func() bool {
 		return !strings.Contains(lineAbout(n, health.AlarmNoSpace), "it lasts")
 	})
+
+	// The account leaves this one out here, because not_bootstrapped explains it.
+	require.Contains(t, string(n.engine.WrittenFlightRecording().Events), `"condition":"no_leader"`)
+	all = slices.DeleteFunc(slices.Clone(all), func(c health.Condition) bool { return c.Name == health.NoLeader })
 
 	var unrecorded []health.Name
 	for _, condition := range all {
@@ -60,7 +65,7 @@ func TestEveryRecordedConditionReachesTheAccountWithItsEnd(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, []health.Name{
-		health.NotReady, health.Starting, health.CatchingUp, health.LoopStalled, health.NoLeader,
+		health.NotReady, health.Starting, health.CatchingUp, health.LoopStalled,
 		health.DiskReplaced, health.MembershipChanging,
 	}, unrecorded)
 }

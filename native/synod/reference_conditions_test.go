@@ -17,8 +17,7 @@ metric lacks those marked with †, which no node reports about itself. A real r
 and adapts the remedy to the state of the cluster.
 
 [The flight recorder](diagnostics.md#the-flight-recorder) notes when a condition begins and ends,
-unless it is marked with † or ‡. A trace shows those with ‡ as a start, a pause, a time without a
-leader or a change of the voters.
+unless it is marked with † or ‡. A trace shows those with ‡ as a start, a pause or a change of the voters.
 
 ~synod status~ exits with 1 for any condition but a note. The column "Effects" lists the
 [health checks](../monitoring.md#health-checks) that fail at the reporting node, and these effects:

@@ -68,6 +68,26 @@ func TestRepetitionsOfAConditionAreCountedApartFromBriefOnes(t *testing.T) {
 	}, c.account(0)[1:])
 }
 
+func TestConditionThatKeepsFlappingIsReported(t *testing.T) {
+	c := newScriptedCluster()
+	for range 20 {
+		c.suffer(1, health.ReadsFail, 900*time.Millisecond)
+		c.run(500 * time.Millisecond)
+	}
+	require.Contains(t, c.accountText(), "(reads_fail) 20 times")
+}
+
+func TestNodeWithoutALeaderIsReportedUnlessTheClusterHasNone(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	c.report(3, "says", health.NoLeader)
+	c.loseQuorum()
+	c.report(3, "no longer says", health.NoLeader)
+	c.run(5 * time.Second)
+	require.NotContains(t, c.accountText(), "no_leader")
+	require.Contains(t, c.accountText(3), "(no_leader) for 6.5 s", "the others might have had one")
+}
+
 func TestNodesWithTheSameConditionShareALine(t *testing.T) {
 	c := newScriptedCluster()
 	for node := 1; node <= 3; node++ {

@@ -44,9 +44,21 @@ func TestRepetitionsAreFoldedBeforeAnythingIsOmitted(t *testing.T) {
 	}
 	c.run(time.Second)
 	require.Equal(t, []string{
-		"10:09:01.0  Node 2 pauses 30 times from here to 10:09:50.3.",
+		"10:09:01.0  Node 2 pauses 30 times from here to 10:09:51.1, for up to 0.8 s at a time.",
 		"At the end of the trace, node 1 leads.",
 	}, c.account(0)[1:])
+}
+
+func TestFoldedLineGivesItsLongestFault(t *testing.T) {
+	c := newScriptedCluster()
+	for range 14 {
+		c.run(5 * time.Second)
+		c.pause(3, 1500*time.Millisecond)
+	}
+	c.run(5 * time.Second)
+	c.pause(3, 50*time.Second)
+	c.run(5 * time.Second)
+	require.Regexp(t, `Node 3 pauses 15 times .*, for up to 50.1 s at a time`, c.accountText())
 }
 
 func TestFoldedPausesOfTheLeaderGiveTheTimeWithoutIt(t *testing.T) {
@@ -57,7 +69,7 @@ func TestFoldedPausesOfTheLeaderGiveTheTimeWithoutIt(t *testing.T) {
 	}
 	c.run(time.Second)
 	require.Contains(t, c.accountText(),
-		"Node 1, the leader, pauses 30 times from here to 10:09:50.3. There is no working leader for 23.2 s of that time.")
+		"Node 1, the leader, pauses 30 times from here to 10:09:51.1, for up to 0.8 s at a time. There is no working leader for 24.0 s of that time.")
 }
 
 func TestOnlyOutageIsListedAmongHarmlessRestarts(t *testing.T) {

@@ -43,6 +43,16 @@ func TestCommandsThatAreSlowForTheWholeTraceAreReported(t *testing.T) {
 	require.Contains(t, c.accountText(), "10 of the 10")
 }
 
+func TestRecurringStallIsReported(t *testing.T) {
+	c := newScriptedCluster()
+	for range 5 {
+		c.commands(70, 0)
+		c.commands(1, 2500*time.Millisecond)
+	}
+	require.Contains(t, c.accountText(), "Now and then during 40.9 s, commands are slow to be chosen and executed: 5 of the")
+	require.Len(t, c.timeline(t).Lanes[0].Rows[1].Bands, 5)
+}
+
 func TestOneSlowCommandIsNoIncident(t *testing.T) {
 	c := newScriptedCluster()
 	c.commands(10, 0)

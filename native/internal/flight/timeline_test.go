@@ -61,6 +61,45 @@ func TestClusterLaneRepeatsOnlyTheLeadersCriticalConditions(t *testing.T) {
 	require.Equal(t, "machine_stuck at the leader for 7.0 s, from 10:09:05.0", cluster.Rows[1].Captions[0].Text)
 }
 
+func TestConditionAboutAPeerIsInThatPeersLane(t *testing.T) {
+	c := newScriptedCluster()
+	c.record(1, "note", `,"note":"says: node 3 has lost log records","condition":"lost_records 3"`)
+	c.run(5 * time.Second)
+	captions := captionsOf(c.timeline(t))
+	require.Len(t, captions, 2)
+	require.Contains(t, captions[1], "node 3: lost_records according to its peers")
+}
+
+func TestConditionMayLastWhereNobodyRecordedIt(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	c.report(2, "still says", health.AlarmNoSpace)
+	c.run(5 * time.Second)
+	c.note(2, "stops")
+	c.pause(2, 4*time.Second)
+	c.restart(2)
+	c.report(2, "says", health.AlarmNoSpace)
+	c.run(5 * time.Second)
+
+	text := strings.Join(captionsOf(c.timeline(t, 2)), "\n")
+	require.Contains(t, text, "cluster: alarm_nospace may last for 4.0 s")
+	require.Contains(t, text, "for at least 10.0 s in all")
+}
+
+func TestPooledWarningIsNotDrawnAsCritical(t *testing.T) {
+	c := newScriptedCluster()
+	c.report(2, "says", health.CertificateExpiring)
+	for _, name := range []health.Name{health.DiskFull, health.DiskStalled, health.Learner, health.MachineStuck} {
+		c.suffer(2, name, 2*time.Second)
+	}
+	c.run(time.Minute)
+	for _, row := range c.timeline(t).Lanes[2].Rows {
+		for _, b := range row.Bands {
+			require.Equal(t, b.To-b.From > 2000, b.Kind == timeline.Warning, b.Label)
+		}
+	}
+}
+
 func TestBriefFailoverHasABandInALongTrace(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(5 * time.Minute)

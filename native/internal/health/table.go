@@ -19,7 +19,7 @@ type Kind struct {
 	Fails    Check
 	Passes   bool // it normally ends without an operator
 	// Unrecorded keeps the condition out of the flight recorder, because the account of a trace
-	// shows the same state from other evidence, as a start, a pause, an outage or a new voter.
+	// shows the same state from other evidence, as a start, a pause or a new voter.
 	Unrecorded bool
 	What, Do   string
 	// WithoutLeader replaces a remedy that needs a leader, while there is none. An assessment
@@ -158,12 +158,11 @@ var (
 // The leader and the network.
 var (
 	NoLeader = define(Kind{
-		Name:       "no_leader",
-		Severity:   Critical,
-		Fails:      noService,
-		Unrecorded: true,
-		What:       "no leader is known",
-		Do:         "run `synod status` to see which nodes or links are missing",
+		Name:     "no_leader",
+		Severity: Critical,
+		Fails:    noService,
+		What:     "no leader is known",
+		Do:       "run `synod status` to see which nodes or links are missing",
 	})
 	LeaderUnreachable = define(Kind{
 		Name:     "leader_unreachable",

@@ -60,7 +60,8 @@ func (i interval) holdsThroughout(holds func(at time.Duration) bool) bool {
 func (b band) isTrue() bool {
 	switch {
 	case b.Condition != "":
-		return b.id == 0 || b.anyLife(b.id, func(l *processLife) bool { return l.overlaps(b.around(b.from)) })
+		isOwnReport := b.id != 0 && !b.IsHearsay
+		return !isOwnReport || b.anyLife(b.id, func(l *processLife) bool { return l.overlaps(b.around(b.from)) })
 	case b.Kind == timeline.Leading:
 		return b.inner().holdsThroughout(func(at time.Duration) bool { return b.leadsDuring(b.id, b.around(at)) }) &&
 			b.leadsDuring(b.id, interval{b.from - b.slack, b.to + b.slack})
@@ -132,15 +133,7 @@ func (b band) lacksQuorum() bool {
 // reachesQuorum reports whether a voter is in steady contact with a quorum around a moment.
 func (v *accountView) reachesQuorum(l *processLife, at time.Duration) bool {
 	during := interval{at - v.slack, at + v.slack}
-	var members *paxos.Members
-	for i, learned := range l.configs {
-		switch {
-		case learned.at < during.from:
-			members = &l.configs[i].Members
-		case learned.at <= during.to:
-			return false // the nodes learn of a change at different times
-		}
-	}
+	members := v.steadyMembers(during)
 	if members == nil || !members.Voters().Has(l.id) {
 		return false
 	}
@@ -153,6 +146,26 @@ func (v *accountView) reachesQuorum(l *processLife, at time.Duration) bool {
 		}
 	}
 	return contacts > 1 && contacts >= members.Accept()
+}
+
+// steadyMembers returns the newest configuration that any node knows during an interval. It returns
+// nil if the configuration changes in that time.
+func (v *accountView) steadyMembers(during interval) *paxos.Members {
+	var newest *learnedConfig
+	for _, l := range v.lives {
+		for i := range l.configs {
+			learned := &l.configs[i]
+			isNewer := newest == nil || learned.Era > newest.Era ||
+				(learned.Era == newest.Era && learned.at < newest.at)
+			if learned.at <= during.to && isNewer {
+				newest = learned
+			}
+		}
+	}
+	if newest == nil || newest.at >= during.from {
+		return nil
+	}
+	return &newest.Members
 }
 
 // hearsSteadily reports whether a process never misses a peer for long during an interval.

@@ -123,6 +123,7 @@ var claimRules = []claimRule{
 		`(, as in a crash or a power cut|\. that means a crash or a power cut, unless the files are copies)`+
 		`(\. it happened (at this time or later|between this time and (T|the next start)))?`,
 		forEach(claim.endsUnseen)),
+	rule(`N (is|are) heard again`, claim.isHeardAgain),
 	rule(`and follows? N`, claim.follows),
 
 	rule(`N hands over, and N leads`, claim.handsOver),

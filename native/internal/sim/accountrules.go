@@ -202,6 +202,11 @@ func (c claim) wasSilent() bool {
 	})
 }
 
+// isHeardAgain checks that some peer hears a node, although another may still miss it.
+func (c claim) isHeardAgain() bool {
+	return all(c.nodes[0], func(id paxos.NodeID) bool { return c.everHeard(0, id, c.around(c.at)) })
+}
+
 // hasShutDown reports whether a node is down at the time of a claim, and has recorded its shutdown.
 // To say only that it is not heard would blame the network.
 func (c claim) hasShutDown(id paxos.NodeID) bool {

@@ -2,7 +2,6 @@ package account
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/synodlab/synod/native/internal/health"
@@ -20,7 +19,7 @@ type Band struct {
 	// Condition is the name of a health condition, or UnnamedCondition. A band of the kind Unknown
 	// has it too if the condition may have lasted, because its end is not recorded.
 	Condition string
-	// IsHearsay marks a band of the kind Leading that only the recordings of other nodes show.
+	// IsHearsay marks a term or a condition that only the recordings of other nodes show.
 	IsHearsay bool
 	// IsPlanned marks the brief outage of a hand-over, and a node that is down after a shutdown.
 	IsPlanned bool
@@ -99,6 +98,12 @@ func (h *History) laneNodes(period span) []uint8 {
 		}
 	}
 
+	for _, e := range h.episodes {
+		if e.to >= period.from {
+			ids = append(ids, e.about)
+		}
+	}
+
 	slices.Sort(ids)
 	return slices.DeleteFunc(slices.Compact(ids), func(id uint8) bool { return id == 0 })
 }
@@ -118,9 +123,12 @@ func (h *History) clusterBands(period span) (all []Band) {
 	all = append(all, h.unknownBands(0, period, unite(known))...)
 
 	for _, s := range h.slowPeriods(span{period.from, forever}) {
-		b := newBand(0, timeline.Slow, s.span)
-		b.Typical, _ = s.times()
-		all = append(all, b)
+		median, _ := s.times()
+		for _, occasion := range s.occasions() {
+			b := newBand(0, timeline.Slow, occasion)
+			b.Typical = min(median, occasion.length())
+			all = append(all, b)
+		}
 	}
 	return all
 }
@@ -142,7 +150,8 @@ func leaderConditionBands(bands []Band) (all []Band) {
 	}
 
 	for _, b := range bands {
-		if b.Kind != timeline.Critical {
+		isOwn := health.Name(b.Condition).Kind().Scope == health.OfNode
+		if b.Kind != timeline.Critical || !isOwn {
 			continue
 		}
 		for _, term := range terms[b.Node] {
@@ -267,27 +276,35 @@ func (h *History) unheardBands() (all []Band) {
 }
 
 // conditionBands returns the health conditions by their names. Those that every node reports about
-// the whole cluster go into its lane.
+// the whole cluster go into its lane, and one about a peer into that peer's.
 func (h *History) conditionBands() (all []Band) {
 	type subject struct {
-		node uint8
-		name string
+		node      uint8
+		name      string
+		isHearsay bool
 	}
+	var subjects []subject
 	bySubject := map[subject][]*episode{}
 	for _, e := range h.episodes {
-		key := subject{e.node, cmp.Or(string(e.name), UnnamedCondition)}
-		if e.name.Kind().Scope == health.OfCluster {
+		key := subject{e.node, cmp.Or(string(e.name), UnnamedCondition), false}
+		switch {
+		case e.name.Kind().Scope == health.OfCluster:
 			key.node = 0
+		case e.about != 0:
+			key.node = e.about
+			key.isHearsay = true
+		}
+
+		if bySubject[key] == nil {
+			subjects = append(subjects, key)
 		}
 		bySubject[key] = append(bySubject[key], e)
 	}
 
-	subjects := slices.SortedFunc(maps.Keys(bySubject), func(a, b subject) int {
-		return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.name, b.name))
-	})
 	for _, key := range subjects {
 		for _, b := range h.bandsOfEpisodes(key.node, bySubject[key]) {
 			b.Condition = key.name
+			b.IsHearsay = key.isHearsay
 			all = append(all, b)
 		}
 	}
@@ -297,6 +314,7 @@ func (h *History) conditionBands() (all []Band) {
 // bandsOfEpisodes unites the episodes of one condition.
 func (h *History) bandsOfEpisodes(lane uint8, episodes []*episode) (all []Band) {
 	var reported, possible []span
+	beganEarlier := map[Time]bool{}
 	for _, e := range episodes {
 		// An older release records only the moment of the onset.
 		s := span{e.from, max(e.to, e.from+1)}
@@ -304,7 +322,14 @@ func (h *History) bandsOfEpisodes(lane uint8, episodes []*episode) (all []Band) 
 			s.to = max(s.to, h.period.to)
 		}
 		reported = append(reported, s)
-		possible = append(possible, span{s.to, e.mayLastUntil})
+
+		until := e.mayLastUntil
+		// The end of the reporter's process or recording does not end another's condition.
+		if lane != e.node && e.end != cleared && e.end != endUnrecorded {
+			until = h.nextNewsOf(episodes, e)
+		}
+		possible = append(possible, span{s.to, until})
+		beganEarlier[e.from] = beganEarlier[e.from] || e.beganEarlier
 	}
 	certain := unite(reported)
 	uncertain := unite(possible)
@@ -315,7 +340,7 @@ func (h *History) bandsOfEpisodes(lane uint8, episodes []*episode) (all []Band) 
 	}
 	for _, s := range certain {
 		b := newBand(lane, kind, s)
-		b.MayBeLonger = uncertain.contains(s.to)
+		b.MayBeLonger = beganEarlier[s.from] || uncertain.contains(s.to)
 		all = append(all, b)
 	}
 	for _, s := range uncertain {
@@ -324,4 +349,24 @@ func (h *History) bandsOfEpisodes(lane uint8, episodes []*episode) (all []Band) 
 		}
 	}
 	return all
+}
+
+// nextNewsOf returns when a condition is next known to hold or to have ended, after an episode that
+// was cut short. A node that starts again reports it within moments if it still holds.
+func (h *History) nextNewsOf(episodes []*episode, interrupted *episode) Time {
+	next := h.period.to
+	n := h.node(interrupted.node)
+	if p := n.processAt(interrupted.to); p != nil && p.returnsAt != forever {
+		next = min(next, n.readyAfter(p.returnsAt))
+	}
+	for _, e := range episodes {
+		switch {
+		case e == interrupted:
+		case e.from >= interrupted.to:
+			next = min(next, e.from)
+		case e.to > interrupted.to:
+			return interrupted.to // another node still reports it
+		}
+	}
+	return next
 }

@@ -3,6 +3,7 @@ package account
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -11,9 +12,13 @@ import (
 	"github.com/synodlab/synod/native/internal/health"
 )
 
-// minEpisode is the length below which a condition that has ended is left out. Many conditions
-// appear for a moment during an election or a restart.
-const minEpisode = events.Second
+const (
+	// minEpisode is the length below which a condition that has ended is left out. Many conditions
+	// appear for a moment during an election or a restart.
+	minEpisode = events.Second
+	// minFlaps is the number of such brief episodes in one process that are a fault after all.
+	minFlaps = 10
+)
 
 // An episodeEnd says what is known about the end of a condition.
 type episodeEnd uint8
@@ -31,6 +36,7 @@ type episode struct {
 	node     uint8
 	identity string      // tells the node's conditions apart
 	name     health.Name // "" if an older release has recorded a text that is not in the table
+	about    uint8       // the peer that has the condition, or 0
 	message  string      // the first one, without its remedy
 
 	beganEarlier bool
@@ -58,10 +64,48 @@ func (e *episode) isBrief() bool {
 func (h *History) findEpisodes() {
 	for _, n := range h.nodes {
 		for _, p := range n.processes {
-			all := n.episodesOf(p)
-			h.episodes = append(h.episodes, slices.DeleteFunc(all, (*episode).isBrief)...)
+			all := h.withoutKnownOutages(n.episodesOf(p))
+			h.episodes = append(h.episodes, withoutBriefEpisodes(all)...)
 		}
 	}
+}
+
+func withoutBriefEpisodes(all []*episode) []*episode {
+	flaps := map[string]int{}
+	for _, e := range all {
+		// A node loses its leader for a moment in every election, which has a line of its own.
+		if e.isBrief() && e.name != health.NoLeader {
+			flaps[e.identity]++
+		}
+	}
+	return slices.DeleteFunc(all, func(e *episode) bool { return e.isBrief() && flaps[e.identity] < minFlaps })
+}
+
+// withoutKnownOutages removes a process's reports that it knows no leader, if the whole cluster has
+// none, or if the node has yet to join one.
+func (h *History) withoutKnownOutages(all []*episode) []*episode {
+	var outside []span
+	for _, e := range all {
+		if e.name == health.NotBootstrapped || e.name == health.NotJoined || e.name == health.Salvaging {
+			outside = append(outside, span{e.from, e.mayLastUntil})
+		}
+	}
+	if len(h.terms) > 0 && h.isFounding(h.period.from) {
+		outside = append(outside, span{h.period.from, h.terms[0].from})
+	}
+	notMember := unite(outside)
+
+	return slices.DeleteFunc(all, func(e *episode) bool {
+		if e.name != health.NoLeader {
+			return false
+		}
+		var unexplained Time
+		for _, s := range e.without(notMember) {
+			unexplained += s.length() - h.timeWithoutLeader(s).length()
+		}
+		// The node notices a new leader at its next check.
+		return unexplained < minEpisode+h.patience
+	})
 }
 
 func (n *node) episodesOf(p *process) (all []*episode) {
@@ -116,7 +160,7 @@ func (n *node) episodesOf(p *process) (all []*episode) {
 		// An older release shows that a condition lasts only by repeating it in a fetched recording.
 		isRepeatedAtEnd := e.lastLine.prefix == events.StillSays && p.last-e.to <= p.patience
 		switch {
-		case !p.recordsAllConditions && !isRepeatedAtEnd:
+		case !p.hasCurrentFormat && !isRepeatedAtEnd:
 			finish(e, endUnrecorded, p.endsAt)
 		case p.ending == superseded:
 			e.to = max(e.to, p.last)
@@ -182,6 +226,12 @@ func (l *conditionLine) beginEpisode(id uint8, at Time) *episode {
 		message:      withoutAdvice(l.text),
 		beganEarlier: l.prefix == events.StillSays,
 	}
+	if _, subject, found := strings.Cut(l.identity, " "); found && l.name != "" {
+		if peer, err := strconv.ParseUint(subject, 10, 8); err == nil && uint8(peer) != id {
+			e.about = uint8(peer)
+		}
+	}
+
 	// The text from an older release reveals the name, unless the node has added details.
 	if e.name == "" {
 		if i := slices.IndexFunc(health.Table, func(k health.Kind) bool { return k.What == e.message }); i >= 0 {

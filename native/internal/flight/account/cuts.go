@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // This file describes the silences that no death or pause explains. It names no cause for them,
@@ -259,7 +261,9 @@ func (h *History) healingFacts(c cut) (all []*fact) {
 			end++
 		}
 		c.peers = rest[:end]
-		all = append(all, h.healingFact(c, healsAt[rest[end-1]]))
+		f := h.healingFact(c, healsAt[rest[end-1]])
+		f.ends = timeline.Unheard
+		all = append(all, f)
 		rest = rest[end:]
 	}
 	return all

@@ -48,21 +48,19 @@ type fact struct {
 	quotation        string // follows the clause, and is a node's own text
 	closing          string // follows the quotation, and may contain {by}
 
-	until     Time        // when a fault ends, if that is known
-	count     int         // the number of episodes in a health report
-	condition health.Name // of a health report
-	folded    []*fact     // the repetitions that it stands for
+	until     Time          // when a fault ends, if that is known
+	count     int           // the number of episodes in a health report
+	condition health.Name   // of a health report
+	ends      timeline.Kind // the kind of band that a return ends, if any
+	folded    []*fact       // the repetitions that it stands for
 
 	isFault        bool // it is the onset of a fault, or a change, rather than a consequence
 	isCritical     bool // it is a critical condition, or an error that has stopped a node
 	beginsIncident bool
-	endsPause      bool
 }
 
-// bandsByTopic holds the kind of band that a fact announces. A return is the end of a silence, unless
-// it ends a pause.
+// bandsByTopic holds the kind of band that a fact announces.
 var bandsByTopic = map[topic]timeline.Kind{
-	returns:        timeline.Unheard,
 	shutdowns:      timeline.Down,
 	deaths:         timeline.Down,
 	pauses:         timeline.Paused,
@@ -73,17 +71,13 @@ var bandsByTopic = map[topic]timeline.Kind{
 }
 
 func (f *fact) line(clock clockFormat) Line {
-	band := bandsByTopic[f.topic]
-	if f.endsPause {
-		band = timeline.Paused
-	}
 	return Line{
 		At:             f.at,
 		Clock:          clock(f.at),
 		Text:           f.sentence(clock),
 		BeginsIncident: f.beginsIncident,
-		Band:           band,
-		EndsBand:       f.topic == returns,
+		Band:           cmp.Or(f.ends, bandsByTopic[f.topic]),
+		EndsBand:       f.ends != "",
 		Nodes:          f.nodes,
 	}
 }
@@ -279,7 +273,7 @@ func (h *History) pauseFacts(n *node) (all []*fact) {
 		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
 			end := h.comeback(pause.to, returns, n.Node,
 				"{nodes} continues without a restart", "{nodes} continue without a restart")
-			end.endsPause = true
+			end.ends = timeline.Paused
 			all = append(all, end)
 		}
 	}

@@ -1,9 +1,10 @@
 package account
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 // minRepetitions is the number of similar facts from which one line can stand for all of them.
@@ -24,7 +25,7 @@ var repeatedClauses = [omissions][2]string{
 	quorumLosses:   {"the cluster loses its quorum", ""},
 }
 
-// repetitions returns the groups of facts that say the same about the same nodes, the largest first.
+// repetitions returns the groups of facts that say the same about the same nodes.
 func repetitions(facts []*fact) (groups [][]*fact) {
 	type subject struct {
 		topic            topic
@@ -51,9 +52,7 @@ func repetitions(facts []*fact) (groups [][]*fact) {
 		groups[i] = append(groups[i], f)
 	}
 
-	groups = slices.DeleteFunc(groups, func(g []*fact) bool { return len(g) < minRepetitions })
-	slices.SortStableFunc(groups, func(a, b []*fact) int { return cmp.Compare(len(b), len(a)) })
-	return groups
+	return slices.DeleteFunc(groups, func(g []*fact) bool { return len(g) < minRepetitions })
 }
 
 // fold returns one fact for a group of repetitions.
@@ -84,6 +83,17 @@ func (h *History) fold(group []*fact) *fact {
 		f.isFault = f.isFault || member.isFault
 		f.isCritical = f.isCritical || member.isCritical
 		f.beginsIncident = f.beginsIncident || member.beginsIncident
+	}
+
+	// A count alone would hide one long fault among many short ones.
+	if f.isInterruption() || f.topic == quorumLosses {
+		var longest Time
+		for _, member := range group {
+			end := min(member.until, h.period.to)
+			longest = max(longest, end-member.at)
+			f.by = max(f.by, end)
+		}
+		f.closing += ", for up to " + durationText(max(longest, 100*events.Millisecond)) + " at a time"
 	}
 
 	// The faults of a leader have caused outages, which would otherwise have no line.

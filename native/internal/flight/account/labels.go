@@ -30,6 +30,8 @@ func (b *Band) name() string {
 		return b.Condition + " may last"
 	case b.IsOfLeader:
 		return b.Condition + " at the leader"
+	case b.Condition != "" && b.IsHearsay:
+		return b.Condition + " according to its peers"
 	case b.Condition != "":
 		return b.Condition
 	case b.Kind == timeline.Unheard:

@@ -195,11 +195,26 @@ func conditionRows(bands []Band, limit int) (rows []draftRow) {
 		return rows
 	}
 
-	var surplus []*series
-	for _, row := range rows[limit-1:] {
-		surplus = append(surplus, row[len(row)-1])
+	// Pooling all of them would draw a warning as critical.
+	var pooled draftRow
+	for _, kind := range []timeline.Kind{timeline.Warning, timeline.Critical} {
+		var surplus []*series
+		for _, row := range rows[limit-1:] {
+			surplus = append(surplus, slices.DeleteFunc(slices.Clone(row), func(s *series) bool {
+				return s.kind() != kind
+			})...)
+		}
+
+		if len(surplus) == 1 {
+			pooled = append(pooled, surplus[0])
+		} else if len(surplus) > 1 {
+			pooled = append(pooled, pool(poolName(surplus), surplus))
+		}
 	}
-	return append(rows[:limit-1], draftRow{pool(poolName(surplus), surplus)})
+	if len(pooled) == 0 {
+		return rows[:limit-1]
+	}
+	return append(rows[:limit-1], pooled)
 }
 
 // pool returns one series for the times at which any of several has a band. It has the first's kind.

@@ -58,7 +58,7 @@ type process struct {
 	beats     bool // it has sent enough heartbeats that their absence means something
 	endsIdle  bool // its last line is a mark, so it may have run for another minute
 
-	recordsAllConditions bool // see events.Format
+	hasCurrentFormat bool // it records all health conditions; see events.Format
 
 	ending    ending
 	endsAt    Time   // the earliest time at which it can have ended
@@ -104,7 +104,7 @@ func (n *node) readProcess(all []events.Event) *process {
 	for i := range all {
 		e := &all[i]
 		p.last = max(p.last, e.At)
-		p.recordsAllConditions = p.recordsAllConditions || e.Format >= firstCompleteFormat || n.Condition(e) != ""
+		p.hasCurrentFormat = p.hasCurrentFormat || e.Format >= firstCompleteFormat || n.Condition(e) != ""
 		if e.Kind == trace.Send {
 			p.firstSend = cmp.Or(p.firstSend, e.At)
 			p.lastSend = e

@@ -189,6 +189,6 @@ func (h *History) incompleteConditions(period span) string {
 
 func (n *node) omitsConditionsDuring(period span) bool {
 	return slices.ContainsFunc(n.processes, func(p *process) bool {
-		return !p.recordsAllConditions && p.last >= period.from
+		return !p.hasCurrentFormat && p.last >= period.from
 	})
 }

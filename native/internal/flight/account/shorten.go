@@ -64,7 +64,7 @@ func (h *History) shorten(facts []*fact, limit int, period span) []*fact {
 
 	// These stay listed even if a folded line counts them too.
 	ofOutage := h.factsOfLongestOutage(facts, period)
-	facts = h.foldUntil(limit, facts, ofOutage)
+	facts = h.foldAll(facts, ofOutage)
 	if len(facts) <= limit {
 		return facts
 	}
@@ -84,13 +84,10 @@ func (h *History) shorten(facts []*fact, limit int, period span) []*fact {
 	return insertByTime(facts, h.omission(omitted, ofOutage))
 }
 
-// foldUntil folds the largest groups of repetitions, until at most limit facts are left.
-func (h *History) foldUntil(limit int, facts []*fact, keep map[*fact]bool) []*fact {
+// foldAll replaces each group of repetitions with one fact, but leaves the facts in keep.
+func (h *History) foldAll(facts []*fact, keep map[*fact]bool) []*fact {
 	facts = slices.Clone(facts)
 	for _, group := range repetitions(facts) {
-		if len(facts) <= limit {
-			break
-		}
 		isFolded := setOf(group)
 		facts = slices.DeleteFunc(facts, func(f *fact) bool { return isFolded[f] && !keep[f] })
 		facts = insertByTime(facts, h.fold(group))

@@ -139,7 +139,9 @@ func (h *History) lacksHeartbeats(n *node, gap span) bool {
 	if gap.length() <= h.patience {
 		return false
 	}
-	if gap.length() > certainPatiences*h.patience {
+	// A current recorder never lets its sample hide a peer for as long as that.
+	p := n.processAt(gap.from)
+	if gap.length() > certainPatiences*h.patience || (p != nil && p.hasCurrentFormat) {
 		return true
 	}
 	return slices.ContainsFunc(gap.without(n.sampled), func(s span) bool {

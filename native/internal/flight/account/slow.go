@@ -27,13 +27,17 @@ const (
 	// command was recorded at all.
 	slowGap    = 5 * events.Second
 	maxSlowGap = 60 * events.Second
+	// minScatteredTime is what slow commands outside any such period must add up to. They count
+	// only if they were slow on minSlowCommands separate occasions.
+	minScatteredTime = 3 * events.Second
 )
 
 // A slowPeriod is a span in which several recorded commands were slow.
 type slowPeriod struct {
 	span
-	waits    []span // of the slow commands
-	recorded int    // all commands, including the fast ones
+	waits       []span // of the slow commands
+	recorded    int    // all commands, including the fast ones
+	isScattered bool   // it gathers the slow commands that are too far apart to form a period
 }
 
 // times returns the median and the longest time of the slow commands.
@@ -47,9 +51,13 @@ func (s *slowPeriod) times() (median, longest Time) {
 }
 
 func (s *slowPeriod) isSignificant() bool {
+	occasions := unite(s.waits)
 	var waited Time
-	for _, wait := range unite(s.waits) {
+	for _, wait := range occasions {
 		waited += wait.length()
+	}
+	if s.isScattered {
+		return len(occasions) >= minSlowCommands && waited >= minScatteredTime
 	}
 	return len(s.waits) >= minSlowCommands && waited >= minSlowTime
 }
@@ -182,16 +190,48 @@ func (h *History) slowPeriods(during span) (all []*slowPeriod) {
 		current.recorded += fast + 1
 		fast = 0
 	}
+
+	all = append(all, h.scatteredPeriod(all))
 	return slices.DeleteFunc(all, func(s *slowPeriod) bool { return !s.isSignificant() })
+}
+
+// scatteredPeriod gathers the periods that are too small by themselves, such as a recurring stall.
+func (h *History) scatteredPeriod(periods []*slowPeriod) *slowPeriod {
+	scattered := &slowPeriod{span: span{forever, 0}, isScattered: true}
+	for _, s := range periods {
+		if !s.isSignificant() {
+			scattered.from = min(scattered.from, s.from)
+			scattered.to = s.to
+			scattered.waits = append(scattered.waits, s.waits...)
+		}
+	}
+	for _, c := range h.commands {
+		if scattered.from <= c.to && c.to <= scattered.to {
+			scattered.recorded++
+		}
+	}
+	return scattered
+}
+
+// occasions returns the spans that a timeline shows of a period.
+func (s *slowPeriod) occasions() spans {
+	if s.isScattered {
+		return unite(s.waits)
+	}
+	return spans{s.span}
 }
 
 // slowFacts returns the slow periods, and divides one that contains the moment since.
 func (h *History) slowFacts(since Time) (all []*fact) {
 	for _, s := range slices.Concat(h.slowPeriods(span{0, since}), h.slowPeriods(span{since, forever})) {
 		median, longest := s.times()
+		when := "for " + durationText(s.length())
+		if s.isScattered {
+			when = "now and then during " + durationText(s.length())
+		}
 		clause := fmt.Sprintf(
-			"for %s, commands are slow to be chosen and executed: %d of the %d that were recorded typically take %s, and up to %s",
-			durationText(s.length()), len(s.waits), s.recorded, durationText(median), durationText(longest))
+			"%s, commands are slow to be chosen and executed: %d of the %d that were recorded typically take %s, and up to %s",
+			when, len(s.waits), s.recorded, durationText(median), durationText(longest))
 		all = append(all, &fact{at: s.from, topic: slowPeriods, singular: clause, until: s.to, isFault: true})
 	}
 	return all
