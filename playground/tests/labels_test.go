@@ -58,7 +58,8 @@ func TestCrowdedRunLabelsItsNewestBallotAndTheMessageThatIsPointedAt(t *testing.
 		}
 
 		place := p.middleOf(element(".faint.older .dot"))
-		require.NoError(t, chromedp.Do(p.ctx, chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, place[0], place[1])))
+		hover := chromedp.MouseEvent(input.DispatchMouseEventTypeMouseMoved, place[0], place[1])
+		require.NoError(t, chromedp.Do(p.ctx, hover))
 		p.awaitText(".peek", label)
 		require.Empty(t, p.accessibilityViolations())
 	}
