@@ -136,10 +136,10 @@ func (v *accountView) isDeathEvident(l *processLife) bool {
 }
 
 // longCuts returns the times in which a sender keeps sending heartbeats to a receiver, and none of
-// them arrives for two and a half election timeouts. Both must have been undisturbed for a while.
+// its messages arrives for two and a half election timeouts. Both must have been undisturbed for a while.
 func (v *accountView) longCuts(sender, receiver *processLife) (cuts []interval) {
 	length := max(5*v.world.Plan.Election/2, 2*time.Second)
-	arrivals := receiver.heardAt[sender.id]
+	arrivals := receiver.arrivedAt[sender.id]
 	for i, last := range arrivals {
 		cut := interval{last, last + length}
 		if i+1 < len(arrivals) && arrivals[i+1] <= cut.to {
@@ -172,5 +172,5 @@ func (v *accountView) isUndisturbedVoter(l *processLife, during interval) bool {
 	})
 	written := v.written(l)
 	return written.from <= during.from && during.to <= written.to && during.to <= l.recordedUntil &&
-		!l.isPausedDuring(during) && !losesVote
+		!l.isPausedDuring(during) && !losesVote && l.lackedVoteAt <= during.from
 }

@@ -56,6 +56,8 @@ type processLife struct {
 	arrivedAt, heardAt [paxos.MaxNodes][]time.Duration
 	beatsTo            [paxos.MaxNodes][]time.Duration // when it sent a heartbeat to each peer
 
+	lackedVoteAt time.Duration // the last time at which its disk had no vote, or 0
+
 	configs []learnedConfig
 	leaders []followedLeader
 	reign   *reign // nil unless it leads
@@ -246,6 +248,9 @@ func (g *groundTruth) noteOutput(p *Process, r *paxos.Replica, out *paxos.Output
 		g.reigns = append(g.reigns, life.reign)
 	}
 
+	if !r.Votes() {
+		life.lackedVoteAt = now
+	}
 	if n := len(life.leaders); n == 0 || life.leaders[n-1].leader != r.Leader() {
 		life.leaders = append(life.leaders, followedLeader{now, r.Leader()})
 	}
