@@ -12,6 +12,24 @@
 // times. Spin stores exact states, and uses no reductions. When two steps commute, Synod tries only
 // one of their orders, so it looks up far fewer transitions. Memory is the peak of the whole
 // process. Pass -numbers=2 for a small graph, on which Spin is faster.
+//
+// # The cost of a state
+//
+// A state of the production replica costs far more than one of these agents. These figures are the
+// medians of three runs on one thread, without a profile. They count the CPU time and the peak
+// memory of the whole process.
+//
+//	Search              States     CPU time per state  Memory per state
+//	Agents              7,393,575  0.44 µs             37 bytes
+//	Production replica  1,000,000  9.6 µs              700 bytes
+//
+// The two rows come from these commands:
+//
+//	go -C native/bench run -pgo=off ./explore -alone=1
+//	synod explore --workers 1 --states 1000000
+//
+// The second searches the cluster of X-22 after each client has sent one command, m1 to S1 and m2
+// to S2. Its bounds are `messages once elections 2 crashes 1`.
 package main
 
 import (

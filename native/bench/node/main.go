@@ -61,6 +61,19 @@
 // round fails if a lease expires. No run lasts as long as the scrubber's rest, so the row files
 // adds four passes a day over 1 GiB to the bytes that it has observed.
 //
+// # Figures for maintainers
+//
+// The manual's page of benchmarks has the results that users need. In the runs behind its table of
+// throughput, a small request made 5 to 30 allocations, at most 6% of etcd's number.
+//
+// No group measures `synod ctl defrag`. These figures for the resident memory are from one separate
+// run each, on one node with two overloaded cores:
+//
+//	Values that remain                                Before     Peak       After
+//	1 GiB of six sizes, after half were deleted       2,417 MiB  2,417 MiB  1,266 MiB
+//	1 GiB of 3,000 bytes, after a fifth were deleted  1,443 MiB  1,453 MiB  1,174 MiB
+//	50 MiB of 100 bytes, after half were deleted      293 MiB    309 MiB    216 MiB
+//
 // # Goals
 //
 // The command prints MISSED for a figure that misses its goal. Most goals are the ratios of release

@@ -23,6 +23,9 @@ var stateMiB = flag.Int("state", 4096, "size of the values in BenchmarkLargeStat
 // BenchmarkLargeState fills one node, restarts it, backs it up, and adds a second node. It reports
 // the peak Go heap of each step, and the time from the start of a killed node to its first answer.
 // The heap is runtime.MemStats.HeapSys, which includes garbage. A run needs about 25 GiB of disk.
+//
+// In one run, the heap peaked at 227 MiB while filling, at 91 MiB through the restart and the
+// backup, and at 187 and 107 MiB in the sender and the receiver of the state.
 func BenchmarkLargeState(b *testing.B) {
 	const valueBytes, writers, restarts = 64 << 10, 32, 5
 	keys, value := int64(*stateMiB)<<20/valueBytes, strings.Repeat("x", valueBytes)
