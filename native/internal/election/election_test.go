@@ -306,6 +306,19 @@ func TestTwoLeadersKilledInQuickSuccessionAreTwoElections(t *testing.T) {
 	require.Equal(t, []Role{Stopped, Stopped, Leader, Follower, Follower}, roles(second.Stages[3]))
 }
 
+func TestCandidateThatIsKilledBeforeItWinsIsShownAsStopped(t *testing.T) {
+	s := newScript(5)
+	s.kill(1, 2, 3, 4, 5)
+	s.event(trace.Promise, 2, ballot(2, 2))
+	s.pass("prepare", 2, 3, ballot(2, 2))
+	s.kill(2)
+	s.elect(3, 3, 4, 5)
+
+	promises := s.only(t).Replay.Stages[3]
+	require.Contains(t, promises.Detail, "Node 2 has stopped in the meantime.")
+	require.Equal(t, []Role{Stopped, Stopped, Leader, Follower, Follower}, roles(promises))
+}
+
 func TestElectionThatWaitsForAMajorityShowsTheRestart(t *testing.T) {
 	s := newScript(3)
 	s.event(trace.Crash, 2, trace.NoNumber)

@@ -101,6 +101,10 @@ func (d *director) promises() {
 			s.records = append(s.records, down)
 		}
 	}
+	if lost := d.markCasualties(&s); len(lost) > 0 {
+		details = append(details, say("%s %s stopped in the meantime.", d.list(lost),
+			agree(lost, "has", "have")))
+	}
 	if hasRefusal {
 		details = append(details, "A nack refuses a ballot that has been overruled.")
 	}
@@ -110,6 +114,18 @@ func (d *director) promises() {
 	}
 	s.Detail = strings.Join(details, " ")
 	d.add(s)
+}
+
+// markCasualties shows and returns the nodes that have stopped during the election.
+func (d *director) markCasualties(s *Stage) (lost []trace.Node) {
+	for n := range trace.Node(len(d.Nodes)) {
+		if crash := d.outage(n, d.won); crash != none && d.nodes[n].Role != Stopped {
+			d.set(n, Stopped, "stopped")
+			s.records = append(s.records, crash)
+			lost = append(lost, n)
+		}
+	}
+	return lost
 }
 
 func isStepDownOf(n trace.Node) func(*trace.Record) bool {
