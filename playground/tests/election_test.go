@@ -90,7 +90,7 @@ func TestKillsByHandShowTheirTimelineAndEachElection(t *testing.T) {
 	p.clickOn(`[...document.querySelectorAll("[role=menuitem]")]
 		.find((item) => item.textContent.includes("Node ` + victims[0] + ` stops"))`)
 	p.awaitText("#election-title", "Node "+victims[0]+" stops")
-	p.press(".election", "Back to the timeline")
+	p.dispatchKey("Escape")
 	p.wait(element(".incident .timeline") + ` && document.activeElement.matches(".watch")`)
 
 	p.pressEnter()

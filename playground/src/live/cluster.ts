@@ -97,6 +97,14 @@ export class Cluster {
     return this.showsOverview && !this.showsKeys && this.incidents.id !== 0;
   }
 
+  /** Returns from the replay of an election to the timeline, and returns whether one was shown. */
+  leaveElection(): boolean {
+    if (!this.showsIncident || !this.incidents.watched) return false;
+    this.incidents.watched = undefined;
+    this.store.changed();
+    return true;
+  }
+
   /** Opens the Workbench's views of the cluster's history, or returns to the present. */
   showDetails(shown: boolean): void {
     this.showsDetails = shown;

@@ -92,14 +92,8 @@ function evidence({ timeline, account }: Incident): TemplateResult {
 }
 
 export function electionView(app: ClusterApp, replay: Replay): TemplateResult {
-  const leave = (): void => {
-    app.cluster.incidents.watched = undefined;
-    app.store.changed();
-  };
-  const onKey = (event: KeyboardEvent): void => {
-    if (event.key === "Escape") leave();
-  };
-  return html`<section class="election" aria-labelledby="election-title" @keydown=${onKey}>
+  const leave = () => app.cluster.leaveElection();
+  return html`<section class="election" aria-labelledby="election-title">
     <div class="incident-heading">
       <div>
         <h2 id="election-title" .textContent=${replay.election.title}></h2>

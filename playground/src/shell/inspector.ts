@@ -7,6 +7,7 @@ import { Deed, KIND_NAMES, Kind, NO_NODE } from "../engine/core.gen";
 import { type Narrator, number, time } from "../model/narration";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
 import type { Trace } from "../model/trace";
+import { accountOf } from "../model/trace-account";
 import { eventsOfValue, focusSection, follow } from "../panels/causes";
 import { questionLine } from "../panels/explore";
 import { faults, isolationItems, linkItems } from "../panels/faults";
@@ -101,13 +102,15 @@ function nodeAt(trace: Trace, i: number): number {
 function fields(app: App, narrator: Narrator, i: number): TemplateResult {
   const { trace } = app.run.state;
   const note = narrator.withholds(i) ? "" : trace.note(i);
+  // A line of an account stores a timeline or a replay in the place of an accepted value.
+  const isOfAccount = accountOf(trace).some(({ event }) => event === i);
   const rows: [string, unknown][] = [
     ["ballot", number(trace.ballot(i))],
     ["accepted ballot", number(trace.vBallot(i))],
     ["slot", number(trace.slot(i))],
     // The value of a violation is its explanation, which the sentence already gives.
     ["value", trace.kind(i) === Kind.Violation ? "" : value(app, trace.value(i))],
-    ["accepted value", value(app, trace.vValue(i))],
+    ["accepted value", isOfAccount ? "" : value(app, trace.vValue(i))],
     ["state", narrator.state(i)],
     ["note", narrator.sentence(i).includes(note) ? "" : note],
     ["caused by", cause(app, trace.cause(i))],

@@ -52,6 +52,9 @@ export function listenKeys(app: App & Partial<ClusterApp>): void {
     }
     if (pressOnStage(app, e)) return e.preventDefault();
     if (e.key === "Escape" && handleEscape(app)) return e.preventDefault();
+    // An open dialog closes itself on this key.
+    const escapes = e.key === "Escape" && !document.querySelector("dialog[open]");
+    if (escapes && app.cluster?.leaveElection()) return e.preventDefault();
     if (isTyping(e)) return;
     // Neither has a timeline, or the replay of an election.
     if ((showsTimeline(app) || replayToRead(app)) && e.key !== "?") return;
