@@ -85,6 +85,9 @@ func TestWritesWaitForANodeThatCatchesUpWhateverTheirRoute(t *testing.T) {
 		require.True(t, c.output.Scan(), "%s has not sent its puts", name)
 	}
 
+	// A running node would give up on the puts after 7 s, and gRPC gives up on a handshake after 20 s.
+	longEnough := time.After(8 * time.Second)
+
 	goClient, err := clientv3.New(clientv3.Config{Endpoints: nginx[:1], Logger: zap.NewNop()})
 	require.NoError(t, err)
 	defer goClient.Close()
@@ -99,9 +102,7 @@ func TestWritesWaitForANodeThatCatchesUpWhateverTheirRoute(t *testing.T) {
 	// The node can be diagnosed meanwhile, and nginx does not wait for its handshake.
 	run(t, synodPath, "member", "list", "--endpoint", x.Endpoint(lagging))
 	run(t, synodPath, "get", "a", "--consistency", "s", "--endpoint", nginx[0])
-	// This first waits for 7 s, which is also the limit of the puts at a running node.
-	run(t, synodPath, "backup", filepath.Join(x.Dir, "backup"), "--allow-stale",
-		"--endpoint", x.Endpoint(lagging))
+	<-longEnough
 	code, _ := x.request("GET", "http://"+x.HTTP(lagging)+"/healthz", "")
 	require.Equal(t, http.StatusServiceUnavailable, code, "the node has caught up too early")
 
