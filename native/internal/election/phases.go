@@ -41,7 +41,8 @@ func (d *director) prepare() {
 	} else {
 		s.Sentence = say("%s starts ballot %s, and sends prepare to %s.", winner, ballot,
 			d.list(asked))
-		s.Detail = "A ballot is a numbered attempt to lead. It needs promises from a majority."
+		s.Detail = "A ballot is a numbered attempt to lead, which needs promises from a majority. " +
+			"Its first number counts the attempts, and its last one names the node."
 	}
 	d.add(s)
 }
@@ -89,7 +90,7 @@ func (d *director) promises() {
 		s.Sentence = say("%s %s with a promise, and %s is now the leader.", d.list(inTime),
 			agree(inTime, "answers", "answer"), winner)
 		details = append(details, say(
-			"With its own, %s has promises from a majority, which will refuse every lower ballot.",
+			"With its own promise, %s has promises from a majority, which will refuse every lower ballot.",
 			winner))
 	}
 
@@ -172,11 +173,10 @@ func (d *director) slot() {
 		replies = fmt.Sprintf("and %s %s accepted", d.list(answering),
 			agree(answering, "answers", "answer"))
 	}
-	s.Sentence = say("A majority has accepted %s in slot %d, so it is chosen.",
-		entryInWords(value), chosen.Slot)
-	s.Detail = say("%s sends accept to %s, %s. "+
+	s.Sentence = say("%s sends accept to %s, %s.", winner, d.list(asked), replies)
+	s.Detail = say("A majority has then accepted %s in slot %d, so it is chosen. "+
 		"Slots are places in the log, and this is the new leader's first recorded one.",
-		winner, d.list(asked), replies)
+		entryInWords(value), chosen.Slot)
 	d.add(s)
 }
 
