@@ -129,8 +129,9 @@
 //	            4      CRC-32C of all preceding bytes
 //
 // A trailer describes the earlier batches. It occupies the block after the last block of a batch,
-// and is part of the same write, so it costs no additional sync. Later batches overwrite it. One
-// bad block can destroy the last records or the trailer, but not both.
+// and is part of the same write, so it costs no additional sync. The additional block can still
+// make a single writer about a tenth slower. Later batches overwrite it. One bad block can destroy
+// the last records or the trailer, but not both.
 //
 //	offset      bytes  trailer
 //	0           8      "synodtr1"
