@@ -176,6 +176,8 @@ func TestEveryScreenWorksInASavedMomentOfPlay(t *testing.T) {
 		.map((a) => a.getAttribute("href")).filter((target) => !target.startsWith("#"))`))
 
 	p.change(desktop, control("Break a rule"), ruleBox("adopts"), askButton)
+	p.awaitShownAnswer(unsafeAnswer)
+	p.change(desktop, backToYourRun)
 	p.awaitText(".answer", unsafeAnswer)
 	search := p.savePage()
 	require.NotContains(t, openFile(t, desktop, search, false).visibleText(), unsafeAnswer)
