@@ -163,7 +163,7 @@ func TestNodeThatCatchesUpKeepsClientsWaitingAndAnswersItsOperator(t *testing.T)
 	requireExit(t, 0, c.command(3, "member list")...)
 	requireExit(t, 0, c.command(3, "trace --out", filepath.Join(dir, "trace.jsonl"))...)
 	// This first waits for 7 s, which is also the limit of the calls above at a running node.
-	requireExit(t, 0, c.command(3, "backup --allow-stale", filepath.Join(dir, "backup"))...)
+	requireExit(t, 0, c.command(3, "backup --timeout 19s --allow-stale", filepath.Join(dir, "backup"))...)
 	require.Equal(t, connectivity.Connecting, direct.GetState())
 
 	c.linkRate.Store(0)

@@ -32,6 +32,8 @@ import (
 const (
 	// backupCallTimeout limits each short call, so that a frozen node does not use up --timeout.
 	backupCallTimeout = 20 * time.Second
+	// briefReadTimeout limits the wait at a starting node, if the backup has another source to try.
+	briefReadTimeout = 7 * time.Second
 	// backupStallTimeout limits the wait for each part of a store. The first part takes longest,
 	// because the node lays out the whole file before it.
 	backupStallTimeout = 2 * time.Minute
@@ -66,7 +68,7 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 		if err := f.checkCluster(*b); err != nil {
 			return err
 		}
-		return downloadStore(ctx, conn, b, out)
+		return f.downloadStore(ctx, conn, b, out)
 	}
 
 	if brief.Err() != nil {
@@ -88,19 +90,28 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 	return err
 }
 
+// readTimeout returns how long to wait for a linearizable read. A starting node holds it until it has
+// caught up, which is worth waiting for only if neither another node nor a stale copy would do.
+func (f *backupFlags) readTimeout() time.Duration {
+	if f.allowStale || len(f.connection.Endpoints.List) > 1 {
+		return briefReadTimeout
+	}
+	return backupCallTimeout
+}
+
 // downloadStore copies the key-value store.
 //
 // A node without a leader also serves snapshots, and does not say so. A linearizable read therefore
 // comes first. After it, that process has every write that was acknowledged before, even if it then
 // loses its leader. The snapshot must come from the same process, so it must use the same
 // connection. A proxy could still switch nodes, which the revision of the file would reveal.
-func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
+func (f *backupFlags) downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 	out *backupOutput) error {
 	var confirmed net.Addr
 	if b.stale {
 		ctx = metadata.AppendToOutgoingContext(ctx, allowStaleHeader, "true")
 	} else {
-		brief, cancel := context.WithTimeout(ctx, backupCallTimeout)
+		brief, cancel := context.WithTimeout(ctx, f.readTimeout())
 		defer cancel()
 		var p peer.Peer
 		r, err := pb.NewKVClient(conn).Range(brief,
