@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -44,10 +42,17 @@ func writeManPages(root *cobra.Command, header *doc.GenManHeader, dir string) er
 	if err := doc.GenManTree(root, header, dir); err != nil {
 		return err
 	}
+	return syncManPages(root, dir)
+}
 
-	pages, err := fs.Glob(os.DirFS(dir), root.Name()+"*.1")
-	for _, name := range pages {
-		err = errors.Join(err, safefile.Sync(filepath.Join(dir, name)))
+// syncManPages syncs the pages of a command and its subcommands, but no other file in dir.
+func syncManPages(c *cobra.Command, dir string) error {
+	err := safefile.Sync(filepath.Join(dir, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"))
+	for _, below := range c.Commands() {
+		// The generator skips the other commands.
+		if below.IsAvailableCommand() && !below.IsAdditionalHelpTopicCommand() {
+			err = errors.Join(err, syncManPages(below, dir))
+		}
 	}
 	return err
 }

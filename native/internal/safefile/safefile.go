@@ -123,10 +123,18 @@ func WriteOutput(path string, data []byte, mode fs.FileMode) error {
 }
 
 // Sync makes the contents and the name of a file durable that other code has written. It does
-// nothing for a pipe or a device.
+// nothing for a pipe, a device or a file without a name.
 func Sync(path string) error {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return err
+	}
+
+	// /dev/stdout can lead to an unlinked file, and syncing one can damage ext4 with fast_commit.
+	switch target, err := filepath.EvalSymlinks(path); {
+	case err == nil:
+		path = target
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
 	}
 
 	f, err := os.OpenFile(path, os.O_WRONLY, 0) // Windows syncs only a file that is open for writing
@@ -135,10 +143,6 @@ func Sync(path string) error {
 	}
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
-	}
-
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
 	}
 	return syncName(path)
 }

@@ -183,6 +183,11 @@ func (t restoreTarget) startOver() error {
 	if err := t.writeFile(datafile.Restoring, nil); err != nil {
 		return err
 	}
+
+	// Without an earlier marker, a restore can only have left an unpacked backup.
+	if !slices.Contains(names, datafile.Restoring) {
+		return t.removeMatchingFiles(unpackedFilePattern)
+	}
 	return t.removeMatchingFiles(logFilePattern, survivorFilePattern, unpackedFilePattern)
 }
 
