@@ -51,7 +51,11 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	isFromAnother := func(e *events.Event) bool {
 		return isSendUnrecorded(e) && !p.mayHaveSent(e) && !n.isFromEarlierProcess(e, p)
 	}
-	back := min(next, h.firstHeard(n.Node, span{p.last, next}, isFromAnother))
+	afterwards := span{p.last, next}
+	if p.ending == stopped {
+		afterwards.from += h.patience // its last messages may still be in flight
+	}
+	back := min(next, h.firstHeard(n.Node, afterwards, isFromAnother))
 
 	p.returnsAt = back
 	p.endsAt = p.last

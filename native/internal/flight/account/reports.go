@@ -11,7 +11,7 @@ import (
 
 // reportTolerance is how much the times of one condition may differ between nodes that share a line.
 // Each node checks its conditions twice a second.
-const reportTolerance = events.Second
+const reportTolerance = 750 * events.Millisecond
 
 // A report holds the episodes of one condition at one node, which share a line of the account.
 type report struct {
