@@ -197,7 +197,7 @@ func (b band) isRecordedThroughout(l *processLife) bool {
 	return b.isRecorded(l) && l.stalledUntil == 0 && isBetweenEvents
 }
 
-// hasSlowCommand checks that the votes or a state machine have taken long during a band.
+// hasSlowCommand checks that the votes, a disk or a state machine have taken long during a band.
 func (b band) hasSlowCommand() bool {
 	const slow = 250 * time.Millisecond
 	during := interval{b.from - b.slack, b.to + b.slack}
@@ -208,7 +208,7 @@ func (b band) hasSlowCommand() bool {
 			voting = max(voting, wait.to-wait.from)
 		}
 	}
-	for _, job := range b.slowMachineJobs {
+	for _, job := range b.slowJobs {
 		if job.overlaps(during) {
 			executing += job.to - job.from
 		}
@@ -263,7 +263,7 @@ func (v *accountView) isDrawn(line account.Line, bands []band) bool {
 				return b.overlaps(interval{at - reconnectTime, foreverDuration})
 			}
 			if b.Kind == timeline.Unheard {
-				return b.to <= at+reconnectTime && !b.lasts
+				return b.to <= at+reconnectTime && (!b.lasts || b.to <= at+v.slack)
 			}
 			if line.EndsBand {
 				return v.around(at).overlaps(interval{b.to, b.to})

@@ -24,8 +24,8 @@ type groundTruth struct {
 	// no client is served while the leader does not hear it.
 	chosenAt []time.Duration
 
-	slowMessages    []interval // from the sending to the arrival of each message that a fault has delayed
-	slowMachineJobs []interval // the jobs of state machines that took more than a moment
+	slowMessages []interval // from the sending to the arrival of each message that a fault has delayed
+	slowJobs     []interval // the jobs of disks and state machines that took more than a moment
 }
 
 // An interval is a span of virtual time.
@@ -182,10 +182,10 @@ func (g *groundTruth) noteDiskStall(p *Process, until time.Duration) {
 	}
 }
 
-// noteMachineJob notes how long a job of a state machine will take.
-func (g *groundTruth) noteMachineJob(p *Process, takes time.Duration) {
+// noteJob notes how long a job of a disk or a state machine will take.
+func (g *groundTruth) noteJob(p *Process, takes time.Duration) {
 	if g != nil && takes > time.Millisecond {
-		g.slowMachineJobs = append(g.slowMachineJobs, interval{p.world.now, p.world.now + takes})
+		g.slowJobs = append(g.slowJobs, interval{p.world.now, p.world.now + takes})
 	}
 }
 

@@ -110,11 +110,12 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 			p.pendingDiskLatency = 0
 		}
 		w.truth.noteDiskStall(p, m.diskStalledUntil)
+		w.truth.noteJob(p, m.diskStalledUntil-w.now)
 		delay = max(m.diskStalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
 	case base.MachineJob:
 		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyLatency
 		p.pendingApplyLatency = 0
-		w.truth.noteMachineJob(p, delay)
+		w.truth.noteJob(p, delay)
 	}
 	// Simulate a goroutine that the scheduler delays.
 	if !w.Plan.noSchedulerJitter && w.Chance(200) {
