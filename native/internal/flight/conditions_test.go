@@ -57,9 +57,9 @@ func TestConditionEndsWithItsProcess(t *testing.T) {
 
 func TestRepetitionsOfAConditionAreCountedApartFromBriefOnes(t *testing.T) {
 	c := newScriptedCluster()
-	for _, d := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 900 * time.Millisecond, 3 * time.Second} {
+	for _, ms := range []int{500, 2000, 900, 3000} {
 		c.run(10 * time.Second)
-		c.suffer(2, health.DiskFull, d)
+		c.suffer(2, health.DiskFull, time.Duration(ms)*time.Millisecond)
 	}
 	c.suffer(3, health.LeaderUnreachable, 500*time.Millisecond)
 	require.Equal(t, []string{

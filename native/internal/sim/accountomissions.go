@@ -131,7 +131,8 @@ func (v *accountView) isDeathEvident(l *processLife) bool {
 	return !runsAgain && !l.isPausedDuring(watch) && slices.ContainsFunc(v.lives, func(peer *processLife) bool {
 		isListening := v.written(peer).from < watch.from && v.written(peer).to > watch.to &&
 			!peer.isPausedDuring(watch) && peer.stalledUntil == 0
-		return isListening && v.longestDelay(watch) == 0 && peer.hearsSteadily(l.id, interval{watch.from, l.to - sampleStep})
+		hasHeardIt := peer.hearsSteadily(l.id, interval{watch.from, l.to - sampleStep})
+		return isListening && hasHeardIt && v.longestDelay(watch) == 0
 	})
 }
 
