@@ -327,7 +327,11 @@ func (c *brokenCluster) startACopy() {
 	c.startHealthy()
 	twin := newProcessCluster(c.t)
 	twin.addrs[0], twin.addrs[1], c.page = c.addrs[0], c.addrs[1], twin.addrs[2].http
-	require.NoError(c.t, os.CopyFS(twin.dataDir(3), os.DirFS(c.dataDir(3))))
+	// The running node may rename a file between its listing and its copy.
+	c.eventually("a complete copy", func() bool {
+		require.NoError(c.t, os.RemoveAll(twin.dataDir(3)))
+		return os.CopyFS(twin.dataDir(3), os.DirFS(c.dataDir(3))) == nil
+	})
 	twin.start(3)
 	c.undo = func() { twin.kill(3) }
 }
