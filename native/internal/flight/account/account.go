@@ -25,7 +25,6 @@
 package account
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -133,11 +132,13 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	}
 	period := h.periodFrom(since)
 
-	all := h.facts(period.from)
-	first, _ := slices.BinarySearchFunc(all, period.from, func(f *fact, at Time) int {
-		return cmp.Compare(f.at, at)
-	})
-	earlier, facts := all[:first], all[first:]
+	isEarlier := func(f *fact) bool { return f.at < period.from }
+	facts := slices.DeleteFunc(h.facts(period.from), isEarlier)
+	// The heading names a line of the whole account, which groups conditions and commands differently.
+	var earlier []*fact
+	if period.from > h.period.from {
+		earlier = slices.DeleteFunc(h.facts(h.period.from), func(f *fact) bool { return !isEarlier(f) })
+	}
 	markIncidents(facts)
 
 	clock := clockFor(period)

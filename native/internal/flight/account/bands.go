@@ -220,7 +220,9 @@ func (h *History) leadingSpans(id uint8, inactive spans) spans {
 	for _, t := range h.terms {
 		// A stale message shows that there was a term, but not when.
 		if t.leader() == id && !t.isStale {
-			leading = append(leading, span{h.electionTime(t), t.to}.without(inactive)...)
+			// A node can win and step down in one turn.
+			elected := h.electionTime(t)
+			leading = append(leading, span{elected, max(t.to, elected+1)}.without(inactive)...)
 		}
 	}
 	return unite(leading)

@@ -139,9 +139,12 @@ func (h *History) lacksHeartbeats(n *node, gap span) bool {
 	if gap.length() <= h.patience {
 		return false
 	}
-	// A current recorder never lets its sample hide a peer for as long as that.
-	p := n.processAt(gap.from)
-	if gap.length() > certainPatiences*h.patience || (p != nil && p.hasCurrentFormat) {
+	limit := certainPatiences * h.patience
+	// A current recorder lets its sample hide a peer for only a few heartbeats.
+	if p := n.processAt(gap.from); p != nil && p.hasCurrentFormat {
+		limit = h.patience * 7 / 4
+	}
+	if gap.length() > limit {
 		return true
 	}
 	return slices.ContainsFunc(gap.without(n.sampled), func(s span) bool {
