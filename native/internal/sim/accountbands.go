@@ -120,7 +120,15 @@ func (b band) isUnheardBy(peer paxos.NodeID) bool {
 }
 
 // isOutage checks that no write has succeeded during a band.
-func (b band) isOutage() bool { return b.MayBeShorter || !b.madeProgressWithin(b.inner()) }
+func (b band) isOutage() bool {
+	certain := b.inner()
+	for _, r := range b.reigns {
+		if r.from < b.to && b.to-r.from < b.lateness(r) {
+			certain.to = min(certain.to, r.from)
+		}
+	}
+	return b.MayBeShorter || !b.madeProgressWithin(certain)
+}
 
 // lacksQuorum counts the voters. It checks the middle of even a short band, such as an election.
 func (b band) lacksQuorum() bool {
@@ -264,6 +272,10 @@ func (v *accountView) isDrawn(line account.Line, bands []band) bool {
 			}
 			if b.Kind == timeline.Unheard {
 				return b.to <= at+reconnectTime && (!b.lasts || b.to <= at+v.slack)
+			}
+			// A loss of the quorum is listed after all of its causes.
+			if b.Kind == timeline.NoQuorum {
+				return v.around(at).overlaps(b.interval)
 			}
 			if line.EndsBand {
 				return v.around(at).overlaps(interval{b.to, b.to})

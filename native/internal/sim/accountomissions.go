@@ -151,7 +151,9 @@ func (v *accountView) longCuts(sender, receiver *processLife) (cuts []interval) 
 		keepsSending := cut.holdsThroughout(func(at time.Duration) bool {
 			return interval{at, at + sampleStep}.containsAny(sender.beatsTo[receiver.id])
 		})
-		if keepsSending && v.isUndisturbedVoter(sender, watch) && v.isUndisturbedVoter(receiver, watch) {
+		// A message that arrives before the replica has started is not recorded.
+		wasHeard := receiver.heardDuring(sender.id, interval{receiver.from, last})
+		if wasHeard && keepsSending && v.isUndisturbedVoter(sender, watch) && v.isUndisturbedVoter(receiver, watch) {
 			cuts = append(cuts, cut)
 		}
 	}

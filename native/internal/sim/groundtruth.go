@@ -320,7 +320,7 @@ func (l *processLife) followsDuring(leader paxos.NodeID, i interval) bool {
 
 // madeProgressWithin reports whether a slot was both proposed and chosen within an interval. A slot
 // does not count if it was chosen by a node that woke up, because its proposer need not have been
-// running any more.
+// running any more. Neither does one just before a death, which the last heartbeat dates early.
 func (g *groundTruth) madeProgressWithin(i interval) bool {
 	first, _ := slices.BinarySearch(g.proposedAt, i.from)
 	for slot := first; slot < min(len(g.proposedAt), len(g.chosenAt)); slot++ {
@@ -330,7 +330,8 @@ func (g *groundTruth) madeProgressWithin(i interval) bool {
 		}
 		endsDuring := func(pause interval) bool { return voting.overlaps(interval{pause.to, pause.to}) }
 		wakes := func(l *processLife) bool { return slices.ContainsFunc(l.pauses, endsDuring) }
-		if !slices.ContainsFunc(g.lives, wakes) {
+		dies := func(l *processLife) bool { return voting.to <= l.to && l.to < voting.to+100*time.Millisecond }
+		if !slices.ContainsFunc(g.lives, wakes) && !slices.ContainsFunc(g.lives, dies) {
 			return true
 		}
 	}
