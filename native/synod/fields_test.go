@@ -185,6 +185,15 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	require.NoError(t, os.Rename(c.dataDir(3)+".moved", c.dataDir(3)))
 	c.awaitReady(3) // a node that still misses its directory exits with 1
 	require.NoError(t, c.stop(3))
+
+	// A node that the command cannot reach gets a note.
+	c.start(3, "--advertise-client="+testenv.FreeAddress(t))
+	c.awaitReady(3)
+	c.eventually("a note about a node", func() bool {
+		ask("status", endpoint)
+		return f["status --json:.notes[].node float64"]
+	})
+	require.NoError(t, c.stop(3))
 	ask("disk inspect", c.dataDir(3))
 	ask("disk verify", c.dataDir(3))
 	for end := time.Now().Add(waitLimit); time.Now().Before(end) && !f.has(wanted); {

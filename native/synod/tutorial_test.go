@@ -47,6 +47,9 @@ func TestReadmeExamplesWorkAsWritten(t *testing.T) {
 	address := withFreeTutorialPorts(t, "localhost:4001")
 	text := strings.NewReplacer("127.0.0.1:8001", address,
 		"$ bin/locks", "$ bin/locks -http "+address).Replace(readDocument(t, root+"/README.md"))
+	// The tests in .ci/repository run the Worker's examples, which need `make worker`.
+	text, _, found := strings.Cut(text, "**In a Worker,**")
+	require.True(t, found)
 	// TestDocumentedScenarioCommandsSucceed runs the examples that show no output.
 	blocks := regexp.MustCompile("(?ms)^```console\n.*?^```$").FindAllString(text, -1)
 	require.NotEmpty(t, blocks)
