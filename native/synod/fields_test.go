@@ -187,7 +187,7 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	require.NoError(t, c.stop(3))
 
 	// A node that the command cannot reach gets a note.
-	c.start(3, "--advertise-client="+testenv.FreeAddress(t))
+	c.start(3, "--advertise-client=http://"+testenv.FreeAddress(t))
 	c.awaitReady(3)
 	c.eventually("a note about a node", func() bool {
 		ask("status", endpoint)

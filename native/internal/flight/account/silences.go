@@ -49,6 +49,9 @@ func (n *node) suspicions() map[uint8][]span {
 			case note == trace.Trusts && isOpen:
 				all[e.Peer][index].to = e.At
 				delete(open, e.Peer)
+			case note == trace.Trusts && len(all[e.Peer]) == 0 && p.beginning == beganEarlier:
+				// The suspicion was in a file that has been deleted.
+				all[e.Peer] = []span{{p.start, e.At}}
 			}
 		}
 	}
