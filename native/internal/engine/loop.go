@@ -277,11 +277,7 @@ func (l *eventLoop) startBackgroundJobs() {
 	}
 
 	if r.IsOpen() {
-		// The first record identifies the node. A snapshot without it would look like damage after
-		// a power cut.
-		if r.Durable() > 0 {
-			l.snapshotFetcher.Work(r.Prefix())
-		}
+		l.snapshotFetcher.Work(r.Prefix())
 
 		leader := r.LiveLeader()
 		leads := r.Role() == paxos.Leader
