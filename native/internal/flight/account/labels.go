@@ -143,8 +143,10 @@ func meaningOf(b *Band) string {
 	}
 
 	meaning := k.What
-	if end := strings.IndexAny(meaning, ":;,"); end >= 0 && len(meaning) > maxBytes {
-		meaning = meaning[:end]
+	for _, separator := range []string{";", ",", ":"} {
+		if len(meaning) > maxBytes {
+			meaning, _, _ = strings.Cut(meaning, separator)
+		}
 	}
 	return string(k.Severity) + ": " + meaning
 }
