@@ -92,7 +92,7 @@ func (s *startup) run(end func()) {
 	}
 	end()
 
-	// Without a leader, a released call would begin its wait for one anew. Let it use up the wait
+	// Without a leader, a released call would begin its wait for one again. Let it use up the wait
 	// that it has begun instead.
 	patience := s.node.scaleByElectionTimeout(base.LeaderWait) + monitorTick
 	for ended := time.Now(); s.hasLostLeader() && time.Since(ended) < patience; {

@@ -108,7 +108,7 @@ func (n *troubledNode) serve() {
 	go n.server.Serve(listener)
 }
 
-// restart starts the node anew. It does not catch up until its trouble ends.
+// restart starts the node again. It does not catch up until its trouble ends.
 func (n *troubledNode) restart(why trouble) {
 	n.starting.Store(true)
 	n.setTrouble(why)
