@@ -182,3 +182,49 @@ func TestStaleHeartbeatDoesNotProlongATermThatAnotherNodeSawEnd(t *testing.T) {
 	c.run(3 * time.Second)
 	require.Contains(t, c.accountText(1, 2), "Node 3 falls silent")
 }
+
+func TestPauseOfAShortProcessDoesNotHideACut(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.isolate(2, true)
+	c.run(3 * time.Second)
+	c.isolate(2, false)
+	c.run(5 * time.Second)
+
+	// This process sends three rounds of heartbeats, and is paused before the last.
+	c.restart(3)
+	c.run(200 * time.Millisecond)
+	c.silent[3] = true
+	c.run(2 * time.Second)
+	c.silent[3] = false
+	c.run(100 * time.Millisecond)
+	c.restart(3)
+	c.run(5 * time.Second)
+	require.Contains(t, c.accountText(), "Node 2 keeps running, but loses contact with nodes 1 (the leader) and 3")
+}
+
+func TestIdleProcessIsNotProlongedByAnUnrecordedSuccessor(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.note(3, "is idle")
+	c.withoutRecording(3, func() {
+		c.run(5 * time.Second)
+		c.restart(3) // on another disk
+		c.run(20 * time.Second)
+	})
+	c.restart(3)
+	c.run(5 * time.Second)
+	require.Regexp(t, `10:09:15.0  Node 3 falls silent`, c.accountText())
+}
+
+func TestSilentWitnessIsNotAMissingRecording(t *testing.T) {
+	for field, want := range map[string]bool{``: true, `,"witnesses":"3"`: false} {
+		c := newScriptedCluster()
+		c.silent[3] = true
+		c.record(1, "configure", `,"ballot":1,"value":"1 2 3","note":"quorums 2/2, as before"%s`, field)
+		c.run(10 * time.Second)
+		text := c.accountText(1, 2)
+		require.Contains(t, text, "Node 3 is already silent")
+		require.Equal(t, want, strings.Contains(text, "The recording of node 3 is missing"), text)
+	}
+}

@@ -2,6 +2,7 @@ package status
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -407,6 +408,15 @@ func (ev *Events) beginConfigureLine(era *paxos.Governed, remark string) {
 	ev.addNumberField(`,"slot":`, uint64(era.From))
 	ev.addTextField(`,"value":`, VotersText(&era.Members))
 	ev.addTextField(`,"note":`, "quorums "+QuorumsText(&era.Members)+remark)
+
+	var names []string
+	witnesses := era.Members.Witnesses()
+	for id := witnesses.Next(0); id != paxos.NoNode; id = witnesses.Next(id + 1) {
+		names = append(names, strconv.Itoa(int(id)))
+	}
+	if len(names) > 0 {
+		ev.addTextField(`,"witnesses":`, strings.Join(names, " "))
+	}
 }
 
 func (ev *Events) emitSlotEvent(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value string) {

@@ -146,8 +146,13 @@ func (p *process) mayHaveSent(e *events.Event) bool {
 	if p.lastSend == nil {
 		return false
 	}
-	isIdle := p.endsIdle && e.At < p.latestEnd()+maxUnwritten
-	return isIdle || (e.ID-p.lastSend.ID+maxUnrecorded)%numbers < 2*maxUnrecorded
+
+	ahead := int64(maxUnrecorded)
+	// An idle node may have recorded no message for days, but it sends less than one a millisecond.
+	if p.endsIdle && e.At < p.latestEnd()+maxUnwritten {
+		ahead += int64(max(e.At-p.lastSend.At, 0) / events.Millisecond)
+	}
+	return int64((e.ID-p.lastSend.ID+maxUnrecorded)%numbers) < maxUnrecorded+ahead
 }
 
 // isFromEarlierProcess reports whether a message is probably from a predecessor of a process. A slow

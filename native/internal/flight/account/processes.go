@@ -16,7 +16,8 @@ const (
 	// follower.
 	patienceInBeats = 4
 	minPatience     = 500 * events.Millisecond
-	// minBeats is the number of intervals that it takes to know the usual one.
+	// minBeats is the number of intervals on one link that it takes to know the usual one. With fewer,
+	// a single pause could pass for it.
 	minBeats = 4
 	// firstCompleteFormat is the first version of the recordings that has all health conditions.
 	firstCompleteFormat = 2
@@ -116,7 +117,7 @@ func (n *node) readProcess(all []events.Event) *process {
 	}
 	p.firstSend = cmp.Or(p.firstSend, p.last)
 
-	interval, isKnown := usualBeatInterval(all)
+	interval, isKnown := n.usualBeatInterval(all)
 	p.beats = isKnown
 	p.patience = max(patienceInBeats*interval, minPatience)
 	n.findGaps(p)
@@ -124,21 +125,26 @@ func (n *node) readProcess(all []events.Event) *process {
 }
 
 // usualBeatInterval returns the median time between two heartbeats to the same peer.
-func usualBeatInterval(all []events.Event) (interval Time, isKnown bool) {
+func (n *node) usualBeatInterval(all []events.Event) (interval Time, isKnown bool) {
 	var last [256]Time
+	var counts [256]int
 	var intervals []Time
 	for i := range all {
 		e := &all[i]
+		if e.Kind == trace.Note && n.Note(e) == events.Wakes {
+			clear(last[:]) // a pause says nothing about the rhythm
+		}
 		if e.Kind != trace.Send || !e.IsBeat {
 			continue
 		}
 		if last[e.Peer] != 0 && e.At > last[e.Peer] {
 			intervals = append(intervals, e.At-last[e.Peer])
+			counts[e.Peer]++
 		}
 		last[e.Peer] = e.At
 	}
 
-	if len(intervals) < minBeats {
+	if slices.Max(counts[:]) < minBeats {
 		return 0, false
 	}
 	slices.Sort(intervals)

@@ -124,7 +124,7 @@ func (h *History) leadershipAt(end Time) string {
 func (h *History) nodesWithoutRecording(period span) []uint8 {
 	missing := map[uint8]bool{}
 	for _, s := range h.silences {
-		missing[s.sender] = h.lastHeard(s.sender, forever) == 0
+		missing[s.sender] = h.lastHeard(s.sender, forever) == 0 && !h.isWitness(s.sender)
 	}
 
 	// A witness has no recorder. Its heartbeats never name a leader.

@@ -20,6 +20,8 @@ type config struct {
 	era    int64
 	disks  map[uint8]string // the incarnation of each voter
 	voters []uint8
+	// witnesses are the voters that have no recorder. An older release does not name them.
+	witnesses []uint8
 	// accept is the size of an accept quorum, and smallest that of either kind of quorum.
 	accept, smallest int
 
@@ -77,6 +79,7 @@ func (n *node) configsSeenBy(p *process) (seen []config) {
 			if !ok {
 				continue
 			}
+			c.witnesses = n.Witnesses(e)
 			c.from = e.At
 			c.era = int64(e.Ballot)
 			c.isChange = isCurrent && !isRepeated
@@ -135,6 +138,11 @@ func (h *History) beginsWithFirstConfig() bool {
 	return !slices.ContainsFunc(h.configs[:min(len(h.configs), 2)], func(c config) bool {
 		return c.isLate && h.configs[0].isGuessed
 	})
+}
+
+// isWitness reports whether a recording names a node as a witness.
+func (h *History) isWitness(id uint8) bool {
+	return slices.ContainsFunc(h.configs, func(c config) bool { return slices.Contains(c.witnesses, id) })
 }
 
 // isFounder reports whether a node is among the first known voters.

@@ -43,7 +43,8 @@ const (
 
 // Format is the version of the lines that a recorder writes. It is in the field "format" of a
 // process's first event, and of each repeated configuration. Releases up to 0.11 write format 1,
-// which has no such field. It has only some health conditions, without their names or their ends.
+// which has no such field. It has only some health conditions, without their names or their ends,
+// and its configurations lack the field "witnesses".
 const Format = 2
 
 // MarkInterval is the time between two Idle marks.
@@ -112,7 +113,7 @@ type Stream struct {
 }
 
 // texts holds the fields that are kept only for notes and configurations.
-type texts struct{ note, value, condition string }
+type texts struct{ note, value, condition, witnesses string }
 
 // Parse reads the lines of a recording, which it retains. They must be shorter than 4 GiB in all.
 func Parse(lines []byte) *Stream {
@@ -150,7 +151,12 @@ func (s *Stream) add(f *fields, offset int) {
 	case trace.Deliver:
 		e.Peer = parseNode(f.From)
 	case trace.Note, trace.Configure:
-		s.texts = append(s.texts, texts{string(f.Note), string(f.Value), string(f.Condition)})
+		s.texts = append(s.texts, texts{
+			note:      string(f.Note),
+			value:     string(f.Value),
+			condition: string(f.Condition),
+			witnesses: string(f.Witnesses),
+		})
 		e.texts = uint32(len(s.texts))
 	}
 
@@ -190,6 +196,17 @@ func (s *Stream) Condition(e *Event) string {
 		return ""
 	}
 	return s.texts[e.texts-1].condition
+}
+
+// Witnesses returns the voters of a Configure event that are witnesses. Format 1 does not name them.
+func (s *Stream) Witnesses(e *Event) (ids []uint8) {
+	if e.texts == 0 {
+		return nil
+	}
+	for name := range strings.FieldsSeq(s.texts[e.texts-1].witnesses) {
+		ids = append(ids, parseNode([]byte(name)))
+	}
+	return ids
 }
 
 // IsMark reports whether an event is an Idle mark.

@@ -29,6 +29,7 @@ type fields struct {
 	Slots     scalar `json:"slots"`
 	Format    scalar `json:"format"`
 	Condition scalar `json:"condition"`
+	Witnesses scalar `json:"witnesses"`
 }
 
 // A scalar is the text of a string or a number. It may point into the line.
@@ -147,6 +148,8 @@ func (f *fields) set(key, value []byte) bool {
 		f.Format = value
 	case "condition":
 		f.Condition = value
+	case "witnesses":
+		f.Witnesses = value
 	default:
 		return !bytes.ContainsFunc(key, unicode.IsUpper)
 	}
