@@ -142,18 +142,25 @@ func (b band) lacksQuorum() bool {
 func (v *accountView) reachesQuorum(l *processLife, at time.Duration) bool {
 	during := interval{at - v.slack, at + v.slack}
 	members := v.steadyMembers(during)
-	if members == nil || !members.Voters().Has(l.id) {
+	if members == nil || !members.Voters().Has(l.id) || v.mayLookDead(l, at) {
 		return false
 	}
 
 	contacts := 1
 	for _, peer := range v.lives {
-		if peer.id != l.id && members.Voters().Has(peer.id) &&
+		if peer.id != l.id && members.Voters().Has(peer.id) && !v.mayLookDead(peer, at) &&
 			l.hearsSteadily(peer.id, during) && peer.hearsSteadily(l.id, during) {
 			contacts++
 		}
 	}
 	return contacts > 1 && contacts >= members.Accept()
+}
+
+// mayLookDead reports whether a stalled disk has ended a process's recording by the given time. If
+// the recorded nodes are then cut off from it, nothing tells that from its death.
+func (v *accountView) mayLookDead(l *processLife, at time.Duration) bool {
+	isLost := v.isRecorded(l) && l.lostEvents && at > l.recordedUntil
+	return isLost && !v.heard(0, l.id, interval{at, l.to})
 }
 
 // steadyMembers returns the newest configuration that any node knows during an interval. It returns
