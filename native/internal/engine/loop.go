@@ -399,9 +399,7 @@ func (l *eventLoop) onExecuted(first paxos.Slot, entries []paxos.Entry, results 
 }
 
 func (l *eventLoop) onSnapshotRestored(slot paxos.Slot, state *base.Summary) {
-	if !state.Unhashed {
-		l.hashChecker.Executed(slot, state.Hash)
-	}
+	l.hashChecker.Restored(slot, state)
 	l.featureLevel.Follow(state.Level, "a snapshot")
 }
 

@@ -100,11 +100,23 @@ func (hc *HashChecker) Matching() paxos.NodeSet { return hc.matchingPeers }
 // Executed records the state hash after a slot.
 func (hc *HashChecker) Executed(s paxos.Slot, hash uint64) {
 	if s != hc.lastSlot+1 {
-		hc.firstSlot = s // a snapshot skipped the slots in between
+		hc.firstSlot = s // the slots in between have no hashes
 	}
 	hc.lastSlot = s
 	hc.hashes[s%stateHashHistoryLen] = hash
 	hc.Replay.compare(s, hash, &hc.Results)
+}
+
+// Restored records that a snapshot has replaced the state. The earlier hashes and comparisons
+// describe the old state, which may have been wrong, so they no longer count. A verdict stays in
+// force until a majority matches the new state.
+func (hc *HashChecker) Restored(s paxos.Slot, state *base.Summary) {
+	hc.firstSlot = s
+	hc.matchingPeers = 0
+	hc.differingPeers = 0
+	if !state.Unhashed {
+		hc.Executed(s, state.Hash)
+	}
 }
 
 // SendHash sends this node's state hash to its peers, and checks the hashes that they have sent for

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/health"
@@ -41,7 +42,7 @@ func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 	k.OnStateReport(3, &frame.StateReport{Process: 8, Slot: 119, Hash: 119})
 	require.Empty(t, k.Conditions().Lines())
 
-	k.Executed(1000, 1) // skips slots, as installing a snapshot does
+	k.Executed(1000, 1) // skips slots, as a machine that is ahead of the log does
 	report(2, 119, 5)
 	require.Zero(t, k.differingPeers)
 	for s := paxos.Slot(1001); s < 1001+stateHashHistoryLen; s++ {
@@ -156,6 +157,30 @@ func TestWrongNodeBlamesOnlyPeersThatDifferFromTheMajority(t *testing.T) {
 	require.Equal(t, paxos.NodeSet(0).With(1), k.Wrong())
 	k.OnStateReport(4, &frame.StateReport{Slot: 10, Hash: 3})
 	require.Equal(t, paxos.NodeSet(0).With(1).With(4), k.Wrong())
+}
+
+func TestReplacedStateIsNoEvidenceAgainstAPeer(t *testing.T) {
+	// A snapshot of slot 20 leaves no gap after the last slot that was executed.
+	for _, slot := range []paxos.Slot{20, 25} {
+		k := checkerOfThree()
+		k.OnStateReport(2, &frame.StateReport{Slot: 19, Hash: 2})
+		k.Restored(slot, &base.Summary{Hash: 3})
+		k.OnStateReport(3, &frame.StateReport{Slot: slot, Hash: 3})
+		require.Zero(t, k.Wrong(), "node 2 differed only from the old state")
+
+		k.OnStateReport(2, &frame.StateReport{Slot: 19, Hash: 2})
+		require.Zero(t, k.Differing(), "the hash of slot 19 belongs to the old state")
+
+		k.OnStateReport(2, &frame.StateReport{Slot: slot, Hash: 4})
+		require.Equal(t, paxos.NodeSet(0).With(2), k.Wrong())
+	}
+}
+
+func TestMatchWithAReplacedStateIsNoVote(t *testing.T) {
+	k := checkerOfThree()
+	k.OnStateReport(2, &frame.StateReport{Slot: 19, Hash: 1})
+	k.Restored(20, &base.Summary{Hash: 3})
+	require.Zero(t, k.Matching())
 }
 
 // checkWith runs one check of a node that can send to the given peers.
