@@ -114,17 +114,12 @@ func Regressions() []Regression {
 			script:     restoreSlowlyInSalvage,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 8 << 10 },
 		},
-		{
-			Name:       "snapshot-before-first-record",
-			nodeCount:  3,
-			script:     stallFirstLogWrite,
-			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 },
-		},
 	}, slices.Concat(recoveryRegressionScripts(),
 		leadershipRegressionScripts(), slowLinksRegressionScripts(),
 		siteRegressionScripts(), failoverRegressionScripts(),
 		replacementRegressionScripts(), divergenceRegressionScripts(),
-		oldVoteRegressionScripts(), leaseRegressionScripts(), burstRegressionScripts())...)
+		oldVoteRegressionScripts(), leaseRegressionScripts(), burstRegressionScripts(),
+		firstRecordRegressionScripts())...)
 }
 
 // Run runs the script in an idle cluster that node 1 leads. The seed varies only details, such as
@@ -244,8 +239,15 @@ func idleClusterDiskRepairScript(s *scriptRunner) {
 
 // joiningNodeLogRepairScript damages the log of a new node that has not reached its cluster yet.
 func joiningNodeLogRepairScript(s *scriptRunner) {
-	s.addMachine(2, true)
-	m := s.machines[2]
+	m := s.addNodeWithDamagedEmptyLog(2)
+	s.startMachines(m)
+	s.requireDiskRepaired(m)
+}
+
+// addNodeWithDamagedEmptyLog returns a new machine that is down, and cut off for a few seconds.
+func (s *scriptRunner) addNodeWithDamagedEmptyLog(id paxos.NodeID) *Machine {
+	s.addMachine(id, true)
+	m := s.machines[id]
 	s.isolate(m, 5*time.Second)
 	s.startMachines(m)
 	s.sleep(time.Second)
@@ -253,8 +255,7 @@ func joiningNodeLogRepairScript(s *scriptRunner) {
 	d := Damage{Kind: flippedBit, File: newestFile(m.disk, isLogFile)}
 	s.inflictDamage(m, s.assessDamage(m, d), d)
 	m.disk.DropCache()
-	s.startMachines(m)
-	s.requireDiskRepaired(m)
+	return m
 }
 
 func (s *scriptRunner) requireDiskRepaired(m *Machine) {
@@ -288,22 +289,6 @@ func catchUpInSmallMessages(s *scriptRunner) {
 	last := s.runningProcess(1).Engine.Status().Chosen
 	caughtUp := func() bool { return s.runningProcess(2).Engine.Status().Chosen >= last }
 	s.require(s.runUntil(5*time.Second, caughtUp), "recovery", "a node catches up too slowly")
-}
-
-// stallFirstLogWrite cuts the power of a new node that has had time to write a snapshot, but whose
-// first log record is still on its way to the disk.
-func stallFirstLogWrite(s *scriptRunner) {
-	s.addMachine(4, true)
-	m := s.machines[4]
-	m.diskStalledUntil = s.now + time.Minute
-	s.startMachines(m)
-	s.sleep(time.Second)
-	m.diskStalledUntil = 0 // only the writes that have already begun stay stalled
-	s.writeValues(1, 20, largeValueBytes)
-	s.sleep(3 * time.Second)
-	s.cutPower(m.process, 0)
-	s.startMachines(m)
-	s.require(s.allNodesPassProbe(scriptStepTimeout, m), "recovery", "the new node does not serve")
 }
 
 // refuseAdditions has the leader refuse a removed node with an address, and then a witness.

@@ -134,11 +134,11 @@ func (r *Repair) onLogRecordVerified(lsn uint64, err error) {
 // safeToRestart reports whether a restart would find every chosen entry, or no snapshot can be
 // written.
 func (r *Repair) safeToRestart() bool {
-	if !r.Active.Load() {
+	s := r.storage
+	if !r.Active.Load() || !s.maySaveSnapshot() {
 		return true
 	}
 
-	s := r.storage
 	j := s.Journal
 	covered := min(j.repairSegment.maxEarlierSlot, s.replica.Prefix())
 	attempted := r.snapshotStarted && !s.Snapshots.writing
@@ -208,7 +208,8 @@ func (r *Repair) advanceFileReplacement() {
 	s := r.storage
 	j := s.Journal
 	snapshots := s.Snapshots
-	if !r.Active.Load() || s.restartCheck.holdsFiles() || s.diskMayBeFailing() {
+	mustWait := s.restartCheck.holdsFiles() || s.diskMayBeFailing() || !s.maySaveSnapshot()
+	if !r.Active.Load() || mustWait {
 		return
 	}
 

@@ -106,12 +106,16 @@ func (ss *Snapshots) bytesToReserve(free, needs int64) int64 {
 	return needs
 }
 
+// maySaveSnapshot reports whether the node's identity is durable, in a record or a segment's
+// header. A directory that has a snapshot but no identity looks as if it had lost its log, so no
+// node would start from it.
+func (s *Storage) maySaveSnapshot() bool { return s.Summarizer.identityRecord != nil }
+
 // startIfDue marks the log as removable as far as the older snapshot covers it, and begins a new
 // snapshot if one is due.
 func (ss *Snapshots) startIfDue() {
 	s := ss.storage
-	// After a crash, a snapshot without the log's first record would look like a damaged log.
-	if s.replica.Durable() == 0 {
+	if !s.maySaveSnapshot() {
 		return
 	}
 
