@@ -102,6 +102,7 @@ func TestWritesWaitForANodeThatCatchesUpWhateverTheirRoute(t *testing.T) {
 	// The node can be diagnosed meanwhile, and nginx does not wait for its handshake.
 	run(t, synodPath, "member", "list", "--endpoint", x.Endpoint(lagging))
 	run(t, synodPath, "get", "a", "--consistency", "s", "--endpoint", nginx[0])
+	putThroughProxy(t, haproxy[1])
 	<-longEnough
 	code, _ := x.request("GET", "http://"+x.HTTP(lagging)+"/healthz", "")
 	require.Equal(t, http.StatusServiceUnavailable, code, "the node has caught up too early")
@@ -110,6 +111,20 @@ func TestWritesWaitForANodeThatCatchesUpWhateverTheirRoute(t *testing.T) {
 	assert.NoError(t, <-goPut, "etcd's Go client behind nginx")
 	for name, c := range clients {
 		assert.NoError(t, c.Wait(), "%s: %s", name, &c.errors)
+	}
+}
+
+// putThroughProxy checks that etcd's Go client reaches the other nodes behind a proxy for all nodes.
+func putThroughProxy(t *testing.T, address string) {
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}, Logger: zap.NewNop()})
+	require.NoError(t, err)
+	defer client.Close()
+
+	for range 2 * servers.Nodes {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		_, err := client.Put(ctx, "k", "")
+		cancel()
+		require.NoError(t, err)
 	}
 }
 

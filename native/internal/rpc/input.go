@@ -310,6 +310,12 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 			c.initialStreamWindow = int64(s.Val)
 		case http2.SettingHeaderTableSize:
 			c.hpackEncoder.SetMaxDynamicTableSize(s.Val)
+		case http2.SettingMaxConcurrentStreams:
+			// HAProxy binds a call to this server before the handshake, so silence would only make that
+			// call hang. It allows streams here, whereas gRPC's libraries omit the setting, or send 0.
+			if s.Val > 0 {
+				c.quiet = false
+			}
 		case settingEager:
 			c.quiet = false
 		}

@@ -24,6 +24,7 @@ func TestQuietServerSpeaksOnlyWhenItHasAReason(t *testing.T) {
 		"ready":   func(c client) error { c.makeReady(); return nil },
 		"request": func(c client) error { return beginCall(c.Framer, 1, "Stream") },
 		"setting": func(c client) error { return c.WriteSettings(http2.Setting{ID: 0xf5d0, Val: 1}) },
+		"HAProxy": func(c client) error { return c.WriteSettings(streamLimit(100)) },
 		"error":   func(c client) error { return c.WriteData(1, true, nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -39,6 +40,10 @@ func TestQuietServerSpeaksOnlyWhenItHasAReason(t *testing.T) {
 	}
 }
 
+func streamLimit(n uint32) http2.Setting {
+	return http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: n}
+}
+
 // dialQuietServer connects to a server that is not ready, and checks that it stays quiet.
 func dialQuietServer(t *testing.T) (e *echoServer, f *http2.Framer, makeReady func()) {
 	ready, makeReady := context.WithCancel(context.Background())
@@ -51,7 +56,7 @@ func dialQuietServer(t *testing.T) (e *echoServer, f *http2.Framer, makeReady fu
 	_, err := io.WriteString(c, http2.ClientPreface)
 	require.NoError(t, err)
 	f = http2.NewFramer(c, c)
-	require.NoError(t, f.WriteSettings())
+	require.NoError(t, f.WriteSettings(streamLimit(0))) // as gRPC for C and for Java do
 	require.NoError(t, f.WritePing(false, [8]byte{}))
 	require.NoError(t, c.SetReadDeadline(time.Now().Add(time.Hour)))
 	_, err = f.ReadFrame()
