@@ -83,7 +83,7 @@ func NewAuthorityWith(dir, name string, issue func(*Authority) error) (*Authorit
 		return nil, err
 	}
 	// Otherwise a simultaneous call would take this one for interrupted, and share its key.
-	switch unlock, err := safefile.TryLock(dir); {
+	switch unlock, err := safefile.TryLock(filepath.Join(dir, creationLockName)); {
 	case err == nil:
 		defer unlock()
 	case errors.Is(err, safefile.ErrLocked):

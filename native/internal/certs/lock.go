@@ -13,14 +13,18 @@ import (
 
 // This file makes renewals and revocations take turns. Simultaneous ones could lose a revocation.
 //
-// A command locks the CA's key with flock, which ends with its process. It also creates the file
+// A command takes a lock of package safefile, which ends with its process. It also creates the file
 // ca.lock, because releases up to 0.11 know no other lock, and not every system has flock. That
 // file has lockNote in it if its creator holds the first lock too. Whoever gets the first lock then
 // knows that the file is a leftover. An empty file may belong to a command that is still running.
 
 const (
 	lockFileName = "ca.lock"
-	lockNote     = "The command that created this file holds a lock on ca.key while it runs.\n"
+	lockNote     = "The command that created this file locks " + updateLockName + " while it runs.\n"
+
+	updateLockName = ".synod-ca.lock"
+	// creationLockName is a separate lock, because the creation of a CA includes an update.
+	creationLockName = ".synod-new-ca.lock"
 )
 
 // lock waits until no other command uses the CA.
@@ -46,7 +50,7 @@ func (a *Authority) tryLock() (unlock func(), err error) {
 	// A file that cannot be removed is taken over or reported by the next command.
 	removeFile := func() { _ = safefile.Remove(path) }
 
-	unlockKey, err := safefile.TryLock(filepath.Join(a.dir, caFileBaseName+keyFileSuffix))
+	release, err := safefile.TryLock(filepath.Join(a.dir, updateLockName))
 	if errors.Is(err, safefile.ErrLocked) {
 		return nil, err
 	}
@@ -62,17 +66,17 @@ func (a *Authority) tryLock() (unlock func(), err error) {
 	switch text, err := os.ReadFile(path); {
 	case err == nil && string(text) == lockNote: // its creator was interrupted
 	case err == nil:
-		unlockKey()
+		release()
 		return nil, fs.ErrExist
 	default:
 		if err := safefile.Create(path, []byte(lockNote), 0o644); err != nil {
-			unlockKey()
+			release()
 			return nil, err
 		}
 	}
 
 	return func() {
 		removeFile()
-		unlockKey()
+		release()
 	}, nil
 }

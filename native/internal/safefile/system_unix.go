@@ -43,26 +43,63 @@ func CopyOwner(from, to string) {
 	}
 }
 
-// TryLock locks an existing file or directory until unlock is called or the process ends. It
-// returns ErrLocked if another process holds the lock. After any other error, it is unknown whether
-// one does.
+// TryLock takes a lock that lasts until unlock is called or the process ends. It returns ErrLocked
+// if another process holds the lock. After any other error, it is unknown whether one does.
+//
+// The lock is an empty file at path, which TryLock creates and unlock removes. Its name must be
+// private to Synod, because a script may itself hold flock on any file or directory that it knows.
 func TryLock(path string) (unlock func(), err error) {
-	f, err := os.Open(path)
+	for range maxAttempts {
+		unlock, err = lockFile(path)
+		if !errors.Is(err, errLockRemoved) {
+			return unlock, err
+		}
+	}
+	return nil, ErrLocked
+}
+
+var errLockRemoved = errors.New("the previous holder has removed the lock file")
+
+// lockFile makes one attempt for TryLock.
+func lockFile(path string) (unlock func(), err error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, err
 	}
-
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, ErrLocked
-		}
-		return nil, err
-	}
-
-	return func() {
+	release := func() {
 		// Closing is not enough, because a child process shares the lock between fork and exec.
 		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
 		f.Close()
+	}
+
+	switch err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+	case errors.Is(err, syscall.EWOULDBLOCK):
+		f.Close()
+		return nil, ErrLocked
+	case err != nil: // this file system has no locks, so the file is of no use
+		f.Close()
+		_ = Remove(path)
+		return nil, err
+	}
+
+	// A lock on a file that has lost its name keeps nobody out.
+	if !hasName(f, path) {
+		release()
+		return nil, errLockRemoved
+	}
+
+	return func() {
+		_ = Remove(path) // otherwise the next holder removes it
+		release()
 	}, nil
+}
+
+// hasName reports whether path is known to name the open file f.
+func hasName(f *os.File, path string) bool {
+	opened, err := f.Stat()
+	if err != nil {
+		return false
+	}
+	named, err := os.Stat(path)
+	return err == nil && os.SameFile(opened, named)
 }

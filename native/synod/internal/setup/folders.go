@@ -42,7 +42,7 @@ func (p *plan) create(out io.Writer, hosts []string) error {
 		return err
 	}
 	// Otherwise a simultaneous run would take this one for interrupted.
-	switch unlock, err := safefile.TryLock(p.dir); {
+	switch unlock, err := safefile.TryLock(filepath.Join(p.dir, runLockName)); {
 	case err == nil:
 		defer unlock()
 	case errors.Is(err, safefile.ErrLocked):

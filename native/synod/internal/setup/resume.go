@@ -20,7 +20,10 @@ import (
 // has printed its result. A run with the same arguments continues from there. It only adds what is
 // missing, because the operator may already use the rest.
 
-const runNoteName = ".synod-init.unfinished"
+const (
+	runNoteName = ".synod-init.unfinished"
+	runLockName = ".synod-init.lock" // tells a run in progress from an interrupted one
+)
 
 // A runNote is the content of the file runNoteName.
 type runNote struct {
