@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func TestEveryCommandHasAManualPage(t *testing.T) {
@@ -25,6 +27,18 @@ func TestEveryCommandHasAManualPage(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, "synod.1"))
 	require.NoError(t, err)
 	require.Regexp(t, `\.EX\n  synod library +list`, string(text))
+}
+
+// A link to nothing cannot be synced even by root, like another user's page by anybody else.
+func TestManLeavesOtherPagesAlone(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	page := filepath.Join(dir, "synod-other.1")
+	testenv.WriteFile(t, page, []byte("other"))
+	require.NoError(t, os.Symlink("missing.1", filepath.Join(dir, "synod-alias.1")))
+
+	requireExit(t, 0, "man", dir)
+	require.Equal(t, "other", string(testenv.ReadFile(t, page)))
 }
 
 func TestShellsCompleteCommands(t *testing.T) {
