@@ -25,8 +25,8 @@ func NewBuilder() *kv.Builder {
 //
 // Restore uses Dir, Cluster, Node and Limits from c, and the settings for how files are written.
 // Peers may be nil; otherwise it is saved as the addresses of the nodes that will join. The
-// directory must not contain a log. If Restore fails or is interrupted, call it again. Until then,
-// Open refuses a directory in which it has left a part of s.
+// directory must not contain a log, or a file that Restore would overwrite. If Restore fails or is
+// interrupted, call it again. Until then, Open refuses a directory in which it has left a part of s.
 func Restore(ctx context.Context, c Config, s *kv.Store) error {
 	files := map[string][]byte{datafile.Restored: nil}
 	if len(c.Peers) > 0 {

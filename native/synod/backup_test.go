@@ -147,6 +147,26 @@ func TestRestoreExplainsWhyAStateMachineBackupIsInvalid(t *testing.T) {
 	requireExit(t, 0, "disk", "verify", dir)
 }
 
+func TestRepeatedRestoreKeepsItsInputInTheDataDirectory(t *testing.T) {
+	t.Parallel()
+	content := testenv.ReadFile(t, groupBackup)
+	for name, code := range map[string]int{
+		"snapshot":     0,
+		"snapshot.new": cli.ExitBad,
+		"LOCK":         cli.ExitBad,
+	} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, name)
+		testenv.WriteFile(t, file, content)
+		testenv.WriteFile(t, filepath.Join(dir, "RESTORING"), nil)
+
+		requireExit(t, code, "restore", file, "--data-dir", dir)
+		require.Equal(t, content, testenv.ReadFile(t, file), name)
+		require.Contains(t, requireExit(t, cli.ExitBad, "restore", "--survivor", dir, "--data-dir", dir),
+			"choose a new directory")
+	}
+}
+
 func TestDiskVerifyChecksAnRSMDataDirectoryOfAnOlderRelease(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()

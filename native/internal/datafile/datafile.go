@@ -68,6 +68,8 @@ const (
 	IncomingSnapshot = "snapshot.part"
 	// Probe exists only during a test of the file system.
 	Probe = "probe"
+	// NewPlaceholder is written by a restore, which then renames it to Manifest.
+	NewPlaceholder = "synod-placeholder.new"
 	// Salvaged was left by the repairs of release 0.3.
 	Salvaged = "SALVAGED"
 	// LostAndFound exists at the root of a mounted file system, even if that is otherwise empty.
@@ -121,7 +123,8 @@ func IsData(name string) bool {
 func MayBeInEmptyDir(name string) bool {
 	number, isUnpacked := strings.CutPrefix(name, UnpackedPrefix)
 	_, err := strconv.ParseUint(number, 10, 64)
-	return name == Lock || name == LostAndFound || (isUnpacked && err == nil)
+	return name == Lock || name == LostAndFound || name == NewPlaceholder ||
+		(isUnpacked && err == nil)
 }
 
 // An Answer is the result of HoldsData. A step that cannot be undone requires No.

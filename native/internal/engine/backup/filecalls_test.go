@@ -67,7 +67,7 @@ func TestRestoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
 				if err != nil && work(d.Copy().Mount()) != nil {
 					require.ErrorIs(t, err, ErrFilesRemain)
 				}
-				if len(d.Names()) == 0 || Finish(config(d.Mount()), new(textMachine)) != nil {
+				if countsAsEmpty(d) || Finish(config(d.Mount()), new(textMachine)) != nil {
 					require.Error(t, err)
 					if work(d.Mount()) != nil {
 						continue // the operator was told to empty the directory

@@ -192,7 +192,7 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 			err)
 	}
 
-	if err := t.writeFile(datafile.Manifest, []byte(placeholderManifest)); err != nil {
+	if err := t.writePlaceholder(); err != nil {
 		return err
 	}
 	if err := t.removeMatchingFiles(logFilePattern); err != nil {

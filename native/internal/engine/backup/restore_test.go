@@ -151,7 +151,14 @@ func crashAtEachStep(t *testing.T, from *memfs.Disk, work func(disk.FS) error,
 
 func requireNoLeftovers(t *testing.T, d *memfs.Disk) {
 	require.NotContains(t, d.Names(), datafile.Restoring)
-	require.False(t, slices.ContainsFunc(d.Names(), survivorFilePattern.MatchString))
+	for _, name := range d.Names() {
+		require.False(t, strings.HasPrefix(name, datafile.SurvivorPrefix), name)
+	}
+}
+
+// countsAsEmpty reports whether a restore has not yet claimed a disk.
+func countsAsEmpty(d *memfs.Disk) bool {
+	return len(slices.DeleteFunc(d.Names(), datafile.MayBeInEmptyDir)) == 0
 }
 
 func TestNodeCannotStartUntilAnInterruptedRestoreIsRepeated(t *testing.T) {
@@ -163,7 +170,7 @@ func TestNodeCannotStartUntilAnInterruptedRestoreIsRepeated(t *testing.T) {
 	} {
 		crashAtEachStep(t, newDisk(), work, func(d *memfs.Disk) {
 			refusal := Finish(config(d.Copy().Mount()), new(textMachine))
-			if len(d.Names()) == 0 || errors.Is(refusal, ErrInterrupted) {
+			if countsAsEmpty(d) || errors.Is(refusal, ErrInterrupted) {
 				require.NoError(t, work(d.Mount()), name)
 			} else {
 				require.ErrorIs(t, work(d.Mount()), ErrNotEmpty, name)

@@ -28,16 +28,6 @@ var ErrNotEmpty = errors.New("it is not empty; choose a new directory")
 var ErrFilesRemain = errors.New(
 	"unfinished files may remain in the new data directory: start no node there, and empty it before you repeat the restore")
 
-// Only the files with these names are ever removed, because a machine may keep its own files in the
-// data directory.
-var (
-	snapshotFilePattern = regexp.MustCompile(`^snap-\d+$`)
-	logFilePattern      = regexp.MustCompile(
-		`^(DISK\.new|(ADDRESSES|PROBATION|RESTORED|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?)$`)
-	unpackedFilePattern = regexp.MustCompile(`^` + datafile.UnpackedPrefix + `\d+$`)
-	survivorFilePattern = regexp.MustCompile(`^` + datafile.SurvivorPrefix)
-)
-
 // A restoreTarget is the data directory of a new group.
 type restoreTarget struct{ disk.FS }
 
@@ -70,14 +60,24 @@ const (
 // and for the key-value store all releases up to 0.11.
 const placeholderManifest = "see " + datafile.Restoring + "\n"
 
-// hasPlaceholder reports whether the manifest is the placeholder, or an interrupted write of it.
+// hasPlaceholder reports whether the manifest is the placeholder.
 func (t restoreTarget) hasPlaceholder() (bool, error) {
 	text, err := t.ReadFile(datafile.Manifest)
 	if disk.Missing(err) {
 		return false, nil
 	}
-	// A power cut can leave any bytes in the file, but no real manifest is this short.
-	return err == nil && len(text) <= len(placeholderManifest), err
+	return err == nil && string(text) == placeholderManifest, err
+}
+
+// writePlaceholder writes the placeholder in one step, so that its text alone identifies it.
+func (t restoreTarget) writePlaceholder() error {
+	if err := t.writeFile(datafile.NewPlaceholder, []byte(placeholderManifest)); err != nil {
+		return err
+	}
+	if err := t.Rename(datafile.NewPlaceholder, datafile.Manifest); err != nil {
+		return err
+	}
+	return t.SyncDir()
 }
 
 func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
@@ -177,24 +177,19 @@ func (t restoreTarget) startOver() error {
 		return err
 	}
 
-	if err := t.writeFile(datafile.Manifest, []byte(placeholderManifest)); err != nil {
+	if err := t.writePlaceholder(); err != nil {
 		return err
 	}
 	if err := t.writeFile(datafile.Restoring, nil); err != nil {
 		return err
 	}
-
-	// Without an earlier marker, a restore can only have left an unpacked backup.
-	if !slices.Contains(names, datafile.Restoring) {
-		return t.removeMatchingFiles(unpackedFilePattern)
-	}
-	return t.removeMatchingFiles(logFilePattern, survivorFilePattern, unpackedFilePattern)
+	return t.removeMatchingFiles(logFilePattern, survivorFilePattern, earlyFilePattern)
 }
 
 // removeRestore removes the files of a failed restore.
 func (t restoreTarget) removeRestore() error {
-	if err := t.removeMatchingFiles(snapshotFilePattern, logFilePattern,
-		survivorFilePattern); err != nil {
+	if err := t.removeMatchingFiles(snapshotFilePattern, logFilePattern, survivorFilePattern,
+		earlyFilePattern); err != nil {
 		return err
 	}
 

@@ -33,10 +33,19 @@ func checkHoldsNoLog(t restoreTarget, dir string) error {
 	}
 
 	names, err := t.List()
-	if err == nil && (s != stageOccupiedDir || slices.ContainsFunc(names, datafile.IsData)) {
+	if err != nil {
+		return err
+	}
+	if s != stageOccupiedDir || slices.ContainsFunc(names, datafile.IsData) {
 		return &base.MismatchError{Dir: dir, What: "it already contains a log"}
 	}
-	return err
+
+	// No restore has marked the directory, so none can have written this file.
+	if i := slices.IndexFunc(names, needsMarker); i >= 0 {
+		return &base.MismatchError{Dir: dir,
+			What: "a restore would overwrite or delete its file " + names[i] + "; move that away"}
+	}
+	return nil
 }
 
 // PrepareStore must be called before a node of the key-value store opens its data directory. It

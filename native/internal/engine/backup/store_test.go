@@ -44,7 +44,7 @@ func openIgnoringMarker(t *testing.T, d *memfs.Disk) (state string, err error) {
 
 // requireWholeOrRepeatable checks what a run of work has left on a disk.
 func requireWholeOrRepeatable(t *testing.T, d *memfs.Disk, work func(disk.FS) error, succeeded bool) {
-	isWhole := len(d.Names()) > 0 && PrepareStore(config(d.Copy().Mount())) == nil
+	isWhole := !countsAsEmpty(d) && PrepareStore(config(d.Copy().Mount())) == nil
 	if !isWhole {
 		require.False(t, succeeded)
 		// The attempt of an earlier release must neither succeed, nor be in the way later.

@@ -170,6 +170,35 @@ func checkRestoreTarget(dir string) error {
 	return err
 }
 
+// checkInputIsKept returns an error if a restore into dir would overwrite or delete its own input,
+// which is a backup or the directory of a survivor.
+func checkInputIsKept(input, dir string) error {
+	source, err := os.Stat(input)
+	if err != nil {
+		return nil // reading the input reports that, before anything is written
+	}
+	isInput := func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && os.SameFile(source, info)
+	}
+
+	if isInput(dir) {
+		return fmt.Errorf("--data-dir %s is also the input; choose a new directory", dir)
+	}
+
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, f := range files {
+		if path := filepath.Join(dir, f.Name()); backup.UsesName(f.Name()) && isInput(path) {
+			return fmt.Errorf("the restore would overwrite or delete its input %s; move it out of %s",
+				path, dir)
+		}
+	}
+	return err
+}
+
 // readSnapshotFile returns the store in a snapshot file.
 func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 	file *os.File) (*kv.Store, *snapfile.Contents, error) {
@@ -206,6 +235,10 @@ func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 
 // restoreFromFile restores a snapshot file.
 func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
+	if err := checkInputIsKept(name, f.dir); err != nil {
+		return cli.BadInput(err)
+	}
+
 	file, err := os.Open(name)
 	if err != nil {
 		return cli.BadInput(err)

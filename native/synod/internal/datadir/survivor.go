@@ -22,6 +22,10 @@ import (
 // restoreFromSurvivingNode creates a new cluster from the disk of a stopped node. Without
 // --accept-loss, it creates nothing, and only describes which data could be lost.
 func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
+	if err := checkInputIsKept(f.survivingNodeDir, f.dir); err != nil {
+		return cli.BadInput(err)
+	}
+
 	// Such a directory would pass for a damaged disk that has lost all its data.
 	if err := backup.CheckFinished(f.survivingNodeDir); errors.Is(err, backup.ErrInterrupted) {
 		return cli.BadInput(err)

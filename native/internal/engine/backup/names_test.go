@@ -1,0 +1,73 @@
+package backup
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
+)
+
+// lookalikes resemble the names that a restore writes.
+var lookalikes = []string{"snapshot", "survivor-notes", "survivor-1.tar", "next.new", "SUMMARY-3"}
+
+// diskWith returns a disk with files that each hold their own name.
+func diskWith(t *testing.T, names ...string) *memfs.Disk {
+	d := newDisk()
+	for _, name := range names {
+		require.NoError(t, restoreTarget{d.Mount()}.writeFile(name, []byte(name)))
+	}
+	return d
+}
+
+func requireKept(t *testing.T, d *memfs.Disk, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		require.Equal(t, name, string(d.Stored(name)))
+	}
+}
+
+func TestRepeatedRestoreKeepsOtherFiles(t *testing.T) {
+	old := populatedDisk(t, newTextMachine)
+	file := backupOf(t, old.Copy(), new(textMachine))
+	others := append([]string{"log-1", "snap-20270101"}, lookalikes...)
+	for kind, work := range map[string]func(disk.FS) error{
+		"backup":   func(to disk.FS) error { return restore(t.Context(), to, file) },
+		"survivor": func(to disk.FS) error { return recoverFrom(t, old, to) },
+		"store":    storeRestorer(t),
+	} {
+		t.Run(kind, func(t *testing.T) {
+			d := diskWith(t, others...)
+			require.NoError(t, restoreTarget{d.Mount()}.writeFile(datafile.Restoring, nil))
+
+			require.NoError(t, work(d.Mount()))
+			require.Equal(t, "abc", runCommand(t, d, new(textMachine), "c"))
+			requireKept(t, d, others...)
+		})
+	}
+}
+
+func TestFirstRestoreKeepsOtherFilesWhetherItSucceedsOrFails(t *testing.T) {
+	work := storeRestorer(t)
+	d := diskWith(t, lookalikes...)
+	full := d.Copy()
+
+	require.NoError(t, work(d.Mount()))
+	requireKept(t, d, lookalikes...)
+
+	full.Resize(64 << 10)
+	require.True(t, disk.Full(work(full.Mount())))
+	require.ElementsMatch(t, lookalikes, full.Names())
+}
+
+func TestFirstRestoreRefusesAFileThatItWouldReplace(t *testing.T) {
+	work := storeRestorer(t)
+	for _, name := range []string{"DISK", "next", "ADDRESSES", "survivor-DISK"} {
+		d := diskWith(t, name)
+		require.ErrorAs(t, work(d.Mount()), new(*base.MismatchError), name)
+		requireKept(t, d, name)
+	}
+}
