@@ -167,6 +167,32 @@ func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 	p.wait(element("#diagram") + ".offsetParent")
 }
 
+func TestKilledLeaderIsNotCalledHealthyWhileTheReportIsOld(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openLocalCluster(t, desktop)
+	p.awaitText(".vitals", "1 more failure")
+	// The page keeps getting the last report from before the kill.
+	p.do(`fetch("cluster.json").then(async (answer) => {
+		window.report = await answer.json();
+		window.realFetch = fetch;
+		window.fetch = async () => Response.json(report);
+	})`)
+	p.wait("window.realFetch")
+	leader := eval[string](p.tab, "String(report.health.leader)")
+	pid := eval[int](p.tab, "report.nodes[report.health.leader - 1].pid")
+	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
+
+	p.awaitText(".says", "Node "+leader+" does not answer")
+	require.Equal(t, "unknown", p.text(".vitals .state"))
+	require.False(t, eval[bool](p.tab, "!!"+element(".server.leader")))
+
+	p.do("window.fetch = realFetch")
+	p.awaitRole(leader, "stopped")
+	p.tap(serverShape(leader))
+	p.awaitText(".vitals", "1 more failure")
+}
+
 func TestListOfKeysReturnsWithTheLeader(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

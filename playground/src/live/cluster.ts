@@ -157,8 +157,15 @@ export class Cluster {
           if (webSocketURL(listing.trace).host === location.host) this.reports.heard();
           this.heardFrom(member);
         },
-        onDown: () => this.heardFrom(member),
-        onChange: () => this.store.changed(),
+        onDown: () => {
+          // Under `synod serve`, a browser may well be unable to reach a healthy node.
+          if (listing.control) this.reports.disconnected.add(member.name);
+          this.heardFrom(member);
+        },
+        onChange: () => {
+          if (!member.down) this.reports.disconnected.delete(member.name);
+          this.store.changed();
+        },
       });
       return member;
     });

@@ -29,10 +29,11 @@ function nodes(app: ClusterApp): TemplateResult {
 }
 
 function row(app: ClusterApp, member: Member): TemplateResult {
-  const { latest, stale } = app.cluster.reports;
+  const { latest, stale, disconnected } = app.cluster.reports;
   const { name } = member;
   // The last status of a frozen node still claims its old role.
-  const reported = latest?.health && roster(latest).find((node) => node.name === name)?.role;
+  const reported =
+    latest?.health && roster(latest, disconnected).find((node) => node.name === name)?.role;
   const silent = stale || member.down || reported === "stopped" || reported === "paused";
   const status = silent ? { role: "unreachable" } : member.status;
   const cell = (value: unknown) => html`<td .textContent=${String(value ?? "") || "–"}></td>`;

@@ -86,6 +86,11 @@ export class Reports {
   receivedAt = new Date();
   /** Whether the server has stopped answering, so that `latest` describes the past. */
   stale = false;
+  /**
+   * The nodes of `synod play` whose traces the page cannot reach. A killed process closes its
+   * connection at once, whereas `latest` may still call it healthy.
+   */
+  readonly disconnected = new Set<string>();
   private timer: ReturnType<typeof setTimeout> | undefined;
   private silence: ReturnType<typeof setTimeout> | undefined;
   private requests = 0;
@@ -139,10 +144,13 @@ export async function post(path: string): Promise<Response> {
 }
 
 /** Returns the nodes' verdict, unless it is known to be out of date. */
-export function currentHealth(reports: Pick<Reports, "latest" | "stale">): Health | undefined {
+export function currentHealth(
+  reports: Pick<Reports, "latest" | "stale" | "disconnected">,
+): Health | undefined {
   const { health, nodes = [] } = (!reports.stale && reports.latest) || {};
   // `synod play` knows that a process has stopped a second or two before the other nodes do.
   const isHalted = ({ node }: MemberState) =>
+    reports.disconnected.has(String(node)) ||
     nodes.some((n) => n.name === String(node) && n.control && (!n.pid || n.frozen));
   return health?.healthy && health.members?.some(isHalted) ? undefined : health;
 }

@@ -4,8 +4,14 @@ import type { FrameNode } from "../engine/frame";
 import type { Listing } from "../state/served-by";
 import type { Health, MemberState, Report } from "./report";
 
-/** Returns all members, with their roles and broken links but without their logs. */
-export function roster({ nodes, health, tour }: Report): FrameNode[] {
+/**
+ * Returns all members, with their roles and broken links but without their logs. The report's word
+ * is not taken for a node that is `disconnected` from the page.
+ */
+export function roster(
+  { nodes, health, tour }: Report,
+  disconnected: ReadonlySet<string>,
+): FrameNode[] {
   const members = health?.members ?? [];
   // A node's list of traces comes from its flags, and may name nodes that have since been removed.
   const listed = tour || !members.length ? nodes.map((n) => n.name) : [];
@@ -15,7 +21,7 @@ export function roster({ nodes, health, tour }: Report): FrameNode[] {
     const listing = nodes.find((n) => n.name === name);
     const member = members.find((m) => indexOf(m.node) === index);
     const problems = health?.problems ?? [];
-    const [role, title] = roleOf(listing, member, health);
+    const [role, title] = roleOf(listing, member, health, disconnected.has(name));
     const trouble = problems.find((p) => indexOf(p.node) === index && p.name !== "node_down");
     const isUp = role !== "stopped" && role !== "paused";
     const parts = [title, isUp && trouble?.name.replaceAll("_", " ")];
@@ -34,12 +40,14 @@ function roleOf(
   listing: Listing | undefined,
   member: MemberState | undefined,
   health: Health | undefined,
+  isDisconnected: boolean,
 ): [FrameNode["role"], string] {
   // Only `synod play` knows the processes. A node cannot tell a dead peer from a cut-off one.
   if (listing?.control && !listing.pid) return ["stopped", "stopped"];
   if (listing?.frozen) return ["paused", "frozen"];
   if (!member) return ["learner", "unknown"];
   if (!member.running) return ["stopped", "unreachable"];
+  if (isDisconnected) return ["learner", "no answer"];
   const doubt = member.known ? "" : " · health unknown";
   if (member.node === health?.leader) return ["leader", `leader${doubt}`];
   if (member.witness) return ["follower", "witness"];
@@ -47,11 +55,17 @@ function roleOf(
 }
 
 /** Says who leads, and how many nodes are up. */
-export function headline(report: Report): string {
-  const nodes = roster(report);
-  const up = nodes.filter(({ role }) => role !== "stopped" && role !== "paused").length;
-  if (!up) return nodes.length === 1 ? "The only node is stopped." : "All nodes are stopped.";
+export function headline(report: Report, disconnected: ReadonlySet<string>): string {
+  const nodes = roster(report, disconnected);
+  const running = nodes.filter(({ role }) => role !== "stopped" && role !== "paused");
+  if (!running.length)
+    return nodes.length === 1 ? "The only node is stopped." : "All nodes are stopped.";
   if (!report.health) return "No node reports the cluster's health.";
+  // The report may be older than this node's death, and then its leader and its count are too.
+  const silent = running.find(({ name }) => disconnected.has(name));
+  if (silent) return `Node ${silent.name} does not answer this page.`;
+
+  const up = running.length;
   const leader = nodes.find(({ role }) => role === "leader");
   const count = `${up} of ${nodes.length} nodes ${up === 1 ? "is" : "are"} up`;
   // The others may well have a leader, if it is this node that is cut off.

@@ -91,7 +91,8 @@ export class Scene {
     const { members, controlled, reports } = this.cluster;
     const traced = this.snapshots.latest?.nodes.slice(0, members.length) ?? [];
     const report = reports.latest;
-    const nodes = live && report && (report.health || report.tour) ? roster(report) : traced;
+    const isReported = live && report && (report.health || report.tour);
+    const nodes = isReported ? roster(report, reports.disconnected) : traced;
     // The leader has the color of its entries, which follows its place in the trace.
     const leader = nodes.find(({ role }) => role === "leader")?.name;
     const place = this.snapshots.latest?.nodes.findIndex(({ name }) => name === leader) ?? -1;

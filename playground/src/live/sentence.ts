@@ -23,7 +23,7 @@ export function summary({ reports, controlled, members }: Cluster): string {
   const { latest, stale } = reports;
   const node = latest?.observer ? `Node ${latest.observer}` : "The server";
   if (stale) return `${controlled ? "synod play" : node} no longer answers this page.`;
-  if (latest?.health || latest?.tour) return headline(latest);
+  if (latest?.health || latest?.tour) return headline(latest, reports.disconnected);
   const up = members.filter((m) => !m.down).length;
   return latest ? `This page can reach ${up} of ${members.length} nodes.` : "Connecting…";
 }

@@ -10,6 +10,8 @@ import { headline, roster } from "../../src/live/roster";
 import { outcome, steps } from "../../src/live/steps";
 import { formatStored } from "../../src/live/text";
 
+const NONE = new Set<string>();
+
 /** The report of node 2, which takes node 9 for the leader. */
 function reportWith(leader: Partial<MemberState>, ...problems: Condition[]): Report {
   const members = [2, 5, 9].map((node) => ({ node, voter: true, running: true, known: true }));
@@ -19,9 +21,9 @@ function reportWith(leader: Partial<MemberState>, ...problems: Condition[]): Rep
 }
 
 test("a silent leader has no crown", () => {
-  assert.equal(roster(reportWith({}))[2]!.role, "leader");
-  assert.equal(roster(reportWith({ running: false }))[2]!.role, "stopped");
-  assert.doesNotMatch(headline(reportWith({ running: false })), /9/);
+  assert.equal(roster(reportWith({}), NONE)[2]!.role, "leader");
+  assert.equal(roster(reportWith({ running: false }), NONE)[2]!.role, "stopped");
+  assert.doesNotMatch(headline(reportWith({ running: false }), NONE), /9/);
 });
 
 test("a cluster is not called healthy beside a process that is known to be halted", () => {
@@ -29,7 +31,7 @@ test("a cluster is not called healthy beside a process that is known to be halte
     const latest = reportWith({});
     latest.health!.healthy = healthy;
     Object.assign(latest.nodes[0]!, { control: "nodes/2" }, process);
-    return currentHealth({ latest, stale: false })?.healthy;
+    return currentHealth({ latest, stale: false, disconnected: NONE })?.healthy;
   };
   assert.equal(verdict(true, { pid: 7 }), true);
   assert.equal(verdict(true, {}), undefined);
@@ -37,13 +39,27 @@ test("a cluster is not called healthy beside a process that is known to be halte
   assert.equal(verdict(false, {}), false);
 });
 
+test("an old report does not vouch for a node whose connection has closed", () => {
+  const latest = reportWith({});
+  latest.health!.healthy = true;
+  const disconnected = new Set(["9"]);
+  assert.equal(currentHealth({ latest, stale: false, disconnected }), undefined);
+  assert.equal(roster(latest, disconnected)[2]!.status, "no answer");
+  assert.equal(headline(latest, disconnected), "Node 9 does not answer this page.");
+
+  // A report that knows of the failure describes the rest of the cluster again.
+  latest.health!.leader = 5;
+  latest.health!.members![2]!.running = false;
+  assert.match(headline(latest, disconnected), /Node 5 is the leader, and 2 of 3/);
+});
+
 test("a member that reports nothing is marked as unknown", () => {
-  assert.match(roster(reportWith({ known: false }))[2]!.status, /unknown/);
+  assert.match(roster(reportWith({ known: false }), NONE)[2]!.status, /unknown/);
 });
 
 test("a broken link keeps its direction", () => {
   const link: Condition = { name: "link_broken", severity: "warning", what: "", from: 9, to: 5 };
-  const cuts = roster(reportWith({}, link)).map((node) => node.cut);
+  const cuts = roster(reportWith({}, link), NONE).map((node) => node.cut);
   assert.deepEqual(cuts, [[], [], [1]]);
 });
 
