@@ -111,6 +111,18 @@ func TestLineOfAnAccountShowsTheEventsOfItsMoment(t *testing.T) {
 	p.wait(element("#diagram") + `.dataset.position === "3"`)
 }
 
+func TestNodeThatIsDownIsNotCalledUnchanged(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const trace = `{"event":0,"at":0,"node":"1","kind":"lead","ballot":"1.1.1"}
+{"event":1,"at":5,"node":"2","kind":"crash"}
+`
+	p := open(t, desktop, linkCommand(t, trace))
+	p.dispatchKey("End")
+	p.awaitText(".node-states", "down")
+	require.Equal(t, "down", strings.TrimSpace(p.text(".node-states dd:has(.bad)")))
+}
+
 func TestTraceWithOnlyAnAccountOpens(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

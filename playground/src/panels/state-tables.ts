@@ -75,10 +75,11 @@ export function nodeStates(app: App): TemplateResult | typeof nothing {
       ${app.run.visible.map((n) => {
         const how = condition(trace, position, n);
         const set = variables(n);
+        const isUntouched = how === "up" && !set.length;
         return html`<dt>${describe.nodes[n]!.name}</dt>
           <dd>
             ${how === "up" ? nothing : html`<span class="bad">${how}</span>`}
-            ${set.length ? set : html`<span>unchanged</span>`}
+            ${isUntouched ? html`<span>unchanged</span>` : set}
           </dd>`;
       })}
     </dl>
