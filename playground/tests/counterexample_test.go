@@ -110,3 +110,17 @@ func TestSecondSearchFromAChangedCounterexampleLosesNeitherRun(t *testing.T) {
 	p.change(desktop, backToYourRun)
 	require.Regexp(t, `^What happens\s*P2 proposes milk.$`, p.text(".key-moments"))
 }
+
+func TestAnswerThatReturnsAfterUndoLeavesTheFocusAlone(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, runWith(t, "report=no", "A1"))
+	p.askWhetherItCanGoWrong()
+	p.awaitShownAnswer(unsafeAnswer)
+	p.change(desktop, discJS("A1"), menuEntry("Crash"))
+	p.wait("!" + element(".shown-answer"))
+
+	p.change(desktop, namedButton("Undo"))
+	p.awaitShownAnswer(unsafeAnswer)
+	require.False(t, eval[bool](p, `document.activeElement.matches(".shown-answer")`))
+}

@@ -113,19 +113,25 @@ function open(app: SettingsApp, scenario: string, chosen: number, showing: Showi
 /** The answer that the run on screen illustrates. The page to read has its own way back. */
 export function shownAnswer(app: SettingsApp): TemplateResult | typeof nothing {
   const { counterexamples } = app;
-  const [verdict, explanation] = counterexamples.answer;
+  const { answer } = counterexamples;
+  const [verdict, explanation] = answer;
   if (!verdict) return nothing;
   const back = button("Back to your run", "Return to the run from which you asked", () =>
     counterexamples.goBack(),
   );
-  return html`<div class="shown-answer" tabindex="-1" ${ref(takeLostFocus)}>
+  return html`<div class="shown-answer" tabindex="-1" ${ref((box) => focusOnce(box, answer))}>
     <p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
     ${app.store.state.reading ? nothing : back}
     ${explanation ? html`<p class="quiet">${explanation}</p>` : nothing}
   </div>`;
 }
 
+const focusedAnswers = new WeakSet<string[]>();
+
 /** The button that asked the question is gone, so the keyboard continues from the answer. */
-function takeLostFocus(answer: Element | undefined): void {
-  queueMicrotask(() => (answer as HTMLElement | undefined)?.focus({ preventScroll: true }));
+function focusOnce(box: Element | undefined, answer: string[]): void {
+  // An answer also returns when a change is undone, and must then leave the focus where it is.
+  if (!box || focusedAnswers.has(answer)) return;
+  focusedAnswers.add(answer);
+  queueMicrotask(() => (box as HTMLElement).focus({ preventScroll: true }));
 }

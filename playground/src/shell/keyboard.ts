@@ -56,7 +56,7 @@ export function listenKeys(app: App & Partial<ClusterApp>): void {
     const escapes = e.key === "Escape" && !document.querySelector("dialog[open]");
     if (escapes && app.cluster?.leaveElection()) return e.preventDefault();
     if (isTyping(e)) return;
-    // Neither has a timeline, or the replay of an election.
+    // A timeline and the replay of an election have no playhead for the other keys to move.
     if ((showsTimeline(app) || replayToRead(app)) && e.key !== "?") return;
     if (handleKey(app, e)) e.preventDefault();
   });
