@@ -300,3 +300,20 @@ func TestKillsAndRestartsOutsideTheStepsFormOneIncident(t *testing.T) {
 	require.Equal(t, http.StatusNoContent, p.post(t, "reset", nil))
 	require.Zero(t, p.awaitReport(t, func(playReport) bool { return true }).Tour.Incident)
 }
+
+func TestIncidentOfALaterStepHasItsPauseAndAdvisesNoCommand(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	p := startPlay(t)
+	p.runStep(t, "kill")
+	victim, in := p.runStep(t, "kill")
+
+	require.Contains(t, in.Account[0].Text, "an earlier fault")
+	require.NotContains(t, in.Account[0].Text, "synod trace")
+	require.NotContains(t, in.Trace, "--last")
+
+	isMeasured := func(e play.Election) bool { return e.Replay.Measurement != "" }
+	measured := slices.IndexFunc(in.Elections, isMeasured)
+	require.NotEqual(t, -1, measured, in.Trace)
+	require.Contains(t, in.Elections[measured].Replay.Title, fmt.Sprintf("Node %d stops", victim))
+}

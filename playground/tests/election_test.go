@@ -1,9 +1,11 @@
 package tests
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -49,19 +51,27 @@ func TestKilledLeadersElectionIsOneClickAwayAndCanBeSent(t *testing.T) {
 	p.wait(element(".replay .server.leader") + " && " + element(".replay .server.stopped"))
 	require.Empty(t, p.accessibilityViolations())
 	stages := strings.Fields(p.text(".replay-stages"))
+	pause := regexp.MustCompile(`paused for [\d.]+`).FindString(p.text(".measured"))
+	require.NotEmpty(t, pause)
 
 	saved := p.savePage()
 	recipient := openFile(t, phone, saved, true)
 	recipient.awaitText("#story h1", title)
 	require.Equal(t, stages, strings.Fields(recipient.text(".replay-stages")))
+	require.Contains(t, recipient.text("#story .about"), pause)
 	recipient.do(stageButton("Prepare") + ".click()")
 	recipient.awaitMessage("prepare")
 	require.Empty(t, recipient.accessibilityViolations())
 
 	preview := openFile(t, desktop, saved, false).text("body")
-	for _, words := range []string{title, "prepare", "with a promise", "sends accept"} {
+	for _, words := range []string{title, pause, "prepare", "with a promise", "sends accept"} {
 		require.Contains(t, preview, words)
 	}
+
+	// On a phone, the replay shares the first screen with the Share button.
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.EmulateViewport(phone.width, phone.height)))
+	p.do("scrollTo(0, 0)")
+	p.wait(fullyVisible(".replay-caption") + " && " + fullyVisible(".replay-controls"))
 }
 
 func TestKillsByHandShowTheirTimelineAndEachElection(t *testing.T) {

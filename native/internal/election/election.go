@@ -29,12 +29,21 @@ type Election struct {
 	Log    *trace.Log // the trace that stores the replay
 }
 
+// A Pause is the time for which a client's writes have waited after the failure of a leader. The
+// recordings cannot show it. The zero value means that nothing was measured.
+type Pause struct {
+	Leader string // the name of the node that has failed
+	Length time.Duration
+}
+
 // A Replay tells one election.
 type Replay struct {
 	Version int     `json:"election"`
 	Title   string  `json:"title"`
 	Winner  string  `json:"winner"` // the name of the new leader
 	Stages  []Stage `json:"stages"`
+	// Measurement states the [Pause] in a sentence, if there is one.
+	Measurement string `json:"measurement,omitempty"`
 }
 
 // The names of the stages, in their order.
@@ -103,8 +112,9 @@ type Message struct {
 }
 
 // Find returns the elections in a log that flight.Merge has written, oldest first. The log's time 0
-// is began. An election that was won before since is left out.
-func Find(log *trace.Log, began, since time.Time) []Election {
+// is began. An election that was won before since is left out. The first election that replaces the
+// leader of the pause reports it.
+func Find(log *trace.Log, began, since time.Time, pause Pause) []Election {
 	h := newHistory(log)
 	var elections []Election
 	for _, c := range h.contests() {
@@ -115,6 +125,11 @@ func Find(log *trace.Log, began, since time.Time) []Election {
 		}
 
 		replay := c.replay()
+		if c.old != trace.NoNode && c.Nodes[c.old] == pause.Leader {
+			replay.Measurement = say("A client was writing at the time, and its writes paused for %s.",
+				formatMicros(pause.Length.Microseconds()))
+			pause = Pause{}
+		}
 		elections = append(elections, Election{replay, store(log, began, replay)})
 	}
 	return elections

@@ -118,7 +118,7 @@ func (s *script) kill(leader int, witnesses ...int) {
 
 func (s *script) only(t *testing.T) Election {
 	t.Helper()
-	elections := Find(&s.log, began, began)
+	elections := Find(&s.log, began, began, Pause{})
 	require.Len(t, elections, 1)
 	return elections[0]
 }
@@ -205,6 +205,35 @@ func TestTraceHoldsTheCaptionsAndOnlyTheMessagesOfTheReplay(t *testing.T) {
 	require.Nil(t, picture)
 }
 
+func TestPauseBelongsToTheFirstElectionThatReplacesItsLeader(t *testing.T) {
+	s := newScript(3)
+	s.elect(1, 3, 1)
+	for i, winner := range []int{1, 2, 1, 2} {
+		s.wait(2 * time.Second)
+		s.elect(2+i, winner, 3)
+	}
+
+	const sentence = "A client was writing at the time, and its writes paused for 29 ms."
+	elections := Find(&s.log, began, began, Pause{Leader: "1", Length: 29 * time.Millisecond})
+	var measurements []string
+	for _, e := range elections {
+		measurements = append(measurements, e.Replay.Measurement)
+	}
+	require.Equal(t, []string{"", "", sentence, "", ""}, measurements)
+	require.Equal(t, sentence, flight.AccountOf(elections[2].Log)[1].Text)
+}
+
+func TestLostPromiseIsNotSaidToHaveComeLater(t *testing.T) {
+	for end, cameLater := range map[trace.Kind]bool{trace.Deliver: true, trace.Lose: false} {
+		s := newScript(3)
+		s.elect(2, 2, 3)
+		s.end(end, s.send("promise", 1, 2, ballot(2, 2), 1))
+
+		detail := s.only(t).Replay.Stages[3].Detail
+		require.Equal(t, cameLater, strings.Contains(detail, "came later"), detail)
+	}
+}
+
 func TestFrozenLeaderDoesNotAnswerInTheReplay(t *testing.T) {
 	s := newScript(3)
 	s.write(1, 1, 4, 2, 3)
@@ -240,7 +269,7 @@ func TestLeaderThatWakesLateIsNotTakenForTheNextVictim(t *testing.T) {
 	s.kill(2, 3)
 	s.elect(3, 3, 1)
 
-	r := Find(&s.log, began, began)[1].Replay
+	r := Find(&s.log, began, began, Pause{})[1].Replay
 	require.Equal(t, "Node 2 stops, and node 3 becomes the leader", r.Title)
 	require.Equal(t, "Node 3 suspects that node 2 has failed.", r.Stages[1].Sentence)
 }
@@ -297,7 +326,7 @@ func TestTwoLeadersKilledInQuickSuccessionAreTwoElections(t *testing.T) {
 	s.elect(3, 3, 4, 5)
 	s.write(3, 3, 8, 4, 5)
 
-	elections := Find(&s.log, began, began)
+	elections := Find(&s.log, began, began, Pause{})
 	require.Len(t, elections, 2)
 	first, second := elections[0].Replay, elections[1].Replay
 	require.Equal(t, "First slot skipped", outline(first)[4], "the slot is the next leader's")
@@ -377,16 +406,16 @@ func TestStagesWithoutRecordsAreSkippedAndSaySo(t *testing.T) {
 
 func TestOnlyElectionsOfThePeriodAreFound(t *testing.T) {
 	s := killedLeader()
-	require.Empty(t, Find(&s.log, began, began.Add(time.Second)))
+	require.Empty(t, Find(&s.log, began, began.Add(time.Second), Pause{}))
 
 	follower := newScript(3)
 	follower.write(1, 1, 4, 2, 3)
 	follower.event(trace.Crash, 3, trace.NoNumber)
-	require.Empty(t, Find(&follower.log, began, began))
+	require.Empty(t, Find(&follower.log, began, began, Pause{}))
 
 	alone := newScript(1)
 	alone.elect(1, 1)
-	require.Empty(t, Find(&alone.log, began, began))
+	require.Empty(t, Find(&alone.log, began, began, Pause{}))
 }
 
 // Any record can be missing from a recording, and no gap may make a replay invent a message.
@@ -410,7 +439,7 @@ func TestReplayShowsOnlyRecordedMessagesWhateverIsMissing(t *testing.T) {
 				recorded[x.Message] = true
 			}
 
-			for _, e := range Find(&s.log, began, began) {
+			for _, e := range Find(&s.log, began, began, Pause{}) {
 				for _, stage := range e.Replay.Stages {
 					require.NotEmpty(t, stage.Sentence)
 					for _, m := range stage.Messages {

@@ -74,7 +74,7 @@ func (d *director) promises() {
 		d.nodes[x.From].Owner = d.Nodes[d.winner]
 		if d.arrivesBefore(i, d.won) {
 			inTime = append(inTime, x.From)
-		} else {
+		} else if d.arrival(i) != none {
 			late = append(late, x.From)
 		}
 	}

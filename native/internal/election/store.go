@@ -41,6 +41,9 @@ func store(full *trace.Log, began time.Time, replay Replay) *trace.Log {
 	w.note(markOfRemark, w.zero, fmt.Sprintf(
 		"%s. These are the messages of %d real processes, recorded on %s (UTC).",
 		replay.Title, len(full.Nodes), w.clock(w.zero).Format(time.DateOnly)))
+	if replay.Measurement != "" {
+		w.note(markOfRemark, w.zero, replay.Measurement)
+	}
 	for _, s := range replay.Stages {
 		// A caption precedes the events of its moment, as every line of an account does.
 		for ; len(kept) > 0 && full.Records[kept[0]].At < s.at; kept = kept[1:] {

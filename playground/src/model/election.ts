@@ -6,6 +6,8 @@ import { accountOf } from "./trace-account";
 
 export interface Election {
   title: string;
+  /** What the client of a step has measured, as a sentence, or "". */
+  measurement: string;
   stages: Stage[];
 }
 
@@ -76,7 +78,7 @@ export function readElection(value: unknown): Election {
   const stored = fields(value);
   const stages = list(stored.stages, MAX_STAGES).map(readStage);
   check(stored.election === VERSION && stages.length > 0);
-  return { title: text(stored.title), stages };
+  return { title: text(stored.title), measurement: text(stored.measurement), stages };
 }
 
 function readStage(stored: Fields): Stage {

@@ -1,6 +1,6 @@
 // The trace of an election opens on the page to read, with the replay that its sender has watched.
 
-import { html, type TemplateResult } from "lit-html";
+import { html, nothing, type TemplateResult } from "lit-html";
 import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
@@ -23,10 +23,12 @@ export function replayToRead(app: App): Replay | undefined {
 
 /** Renders the text beside the replay. */
 export function electionPage(app: App, replay: Replay): TemplateResult {
+  const { title, measurement } = replay.election;
   // On a phone, the picture comes between these two parts.
   return html`<div class="introduction">
       <p class="trail">A Paxos election among real processes</p>
-      ${keyed(replay, html`<h1 ${ref(scrollToTop)}>${replay.election.title}</h1>`)}
+      ${keyed(replay, html`<h1 ${ref(scrollToTop)}>${title}</h1>`)}
+      ${measurement ? html`<p class="about">${measurement}</p>` : nothing}
     </div>
     <div class="afterword">
       ${replay.contents}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -92,7 +93,7 @@ func (all *incidents) hold() {
 }
 
 // endStep starts to merge the trace of a step, and returns the number of its incident.
-func (all *incidents) endStep(name string, began time.Time, failed bool) int {
+func (all *incidents) endStep(name string, began time.Time, pause election.Pause, failed bool) int {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.isHeld = false
@@ -100,7 +101,7 @@ func (all *incidents) endStep(name string, began time.Time, failed bool) int {
 	if failed {
 		all.changes = []time.Time{began}
 	}
-	return all.open(name, began, func(context.Context) {})
+	return all.open(name, began, pause, func(context.Context) {})
 }
 
 // clear forgets the incidents of a cluster that has been replaced.
@@ -146,11 +147,12 @@ func (all *incidents) noteChange(at time.Time) {
 		return at.Sub(earlier) > incidentReach
 	})
 	all.changes = append(all.changes, at)
-	all.open(byHand, all.changes[0].Add(-incidentMargin), all.cluster.awaitSettled)
+	all.open(byHand, all.changes[0].Add(-incidentMargin), election.Pause{}, all.cluster.awaitSettled)
 }
 
 // open replaces an incident with one that lasts until wait returns.
-func (all *incidents) open(name string, from time.Time, wait func(context.Context)) int {
+func (all *incidents) open(name string, from time.Time, pause election.Pause,
+	wait func(context.Context)) int {
 	all.drop(name)
 	all.count++
 	ctx, cancel := context.WithCancel(all.cluster.ctx)
@@ -161,7 +163,7 @@ func (all *incidents) open(name string, from time.Time, wait func(context.Contex
 		defer close(in.merged)
 		defer cancel()
 		wait(ctx)
-		in.result, in.err = all.cluster.incidentSince(ctx, from)
+		in.result, in.err = all.cluster.incidentSince(ctx, from, pause)
 	}()
 	return in.id
 }
@@ -251,13 +253,15 @@ func (c *localCluster) isStarting(ctx context.Context, n *localNode) bool {
 }
 
 // incidentSince merges the recordings from the given time on.
-func (c *localCluster) incidentSince(ctx context.Context, from time.Time) (Incident, error) {
+func (c *localCluster) incidentSince(ctx context.Context, from time.Time,
+	pause election.Pause) (Incident, error) {
 	recordings, err := c.recordings(ctx)
 	if err != nil {
 		return Incident{}, err
 	}
 
 	t := flight.Merge(recordings, time.Since(from))
+	removeCommandAdvice(t.Log)
 	picture, err := flight.TimelineOf(t.Log)
 	if err != nil {
 		return Incident{}, err
@@ -270,12 +274,24 @@ func (c *localCluster) incidentSince(ctx context.Context, from time.Time) (Incid
 		Timeline:    picture,
 		Elections:   []Election{},
 	}
-	for _, e := range election.Find(t.Log, t.Began, from) {
+	for _, e := range election.Find(t.Log, t.Began, from, pause) {
 		lines := (&flight.Trace{Log: e.Log}).Lines()
 		result.Elections = append(result.Elections,
 			Election{newSharedTrace(lines, e.Log), e.Replay})
 	}
 	return result, nil
+}
+
+// removeCommandAdvice takes the advice for users of `synod trace` out of an account. The page has
+// chosen the period, and its visitor has run no such command.
+func removeCommandAdvice(log *trace.Log) {
+	const advice = ", which `synod trace --last 0` includes"
+	for _, line := range flight.AccountOf(log) {
+		x := &log.Records[line.Event]
+		if before, after, found := strings.Cut(log.Names.Text(x.Note), advice); found {
+			x.Note = log.Names.Of(before + after)
+		}
+	}
 }
 
 func newSharedTrace(lines []byte, log *trace.Log) SharedTrace {

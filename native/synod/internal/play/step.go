@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/election"
 )
 
 const (
@@ -96,7 +99,14 @@ func (s *step) run(ctx context.Context) {
 	}
 	// The page can restart a node that an interrupted step leaves stopped, but cannot resume one.
 	err = errors.Join(err, s.cluster.setFrozen(s.victim, false))
-	incident := s.cluster.incidents.endStep(s.progress().Name, s.writer.began, err != nil)
+
+	var pause election.Pause
+	// Only the complete measurement of a leader's failure says how long an election has taken.
+	if err == nil && s.hitsLeader {
+		pause.Leader = strconv.Itoa(s.victim.id)
+		pause.Length = time.Duration(result.Pause) * time.Millisecond
+	}
+	incident := s.cluster.incidents.endStep(s.progress().Name, s.writer.began, pause, err != nil)
 	s.update(func(r *StepReport) {
 		r.Incident = incident
 		if err != nil {
