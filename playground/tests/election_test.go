@@ -33,8 +33,7 @@ func TestKilledLeadersElectionIsOneClickAwayAndCanBeSent(t *testing.T) {
 	require.Contains(t, p.text("h1.problem"), "Paxos")
 	p.do(element(".proceed .filled") + ".focus()")
 	p.finishStep("Kill the leader")
-	victim := eval[string](p.tab, `fetch("cluster.json")
-		.then(async (answer) => String((await answer.json()).tour.steps[0].node))`)
+	victim := p.firstVictim()
 
 	p.wait(element(".incident .timeline-band.kind-down"))
 	require.Contains(t, strings.ToLower(p.text(".incident-account")), "node "+victim)

@@ -159,10 +159,12 @@ func TestLastMinuteOfALocalClusterSaysWhatHappened(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openLocalCluster(t, desktop)
-	old := p.leaderName()
-	p.tap(serverShape(old))
-	p.awaitRole(old, "stopped")
-	p.leaderName()
+	// This click starts the first step, which restarts its victim after only two seconds.
+	p.tap(serverShape(p.leaderName()))
+	p.wait(element("[data-phase]"))
+	p.do(element(".proceed .filled") + ".focus()")
+	p.finishStep("Kill the leader")
+	old := p.firstVictim()
 
 	p.keepToasts()
 	p.do(`HTMLAnchorElement.prototype.click = () => {}`)

@@ -27,6 +27,13 @@ func (p playTab) finishStep(title string) {
 	require.Fail(p.t, "the step has no result", p.text(".instruction"))
 }
 
+// firstVictim returns the name of the node that the first step has harmed.
+func (p playTab) firstVictim() string {
+	p.t.Helper()
+	return eval[string](p.tab, `fetch("cluster.json")
+		.then(async (answer) => String((await answer.json()).tour.steps[0].node))`)
+}
+
 func TestStepsOnRealProcessesShowTheirMeasurements(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
