@@ -116,7 +116,11 @@ func (b band) isPaused(l *processLife) bool {
 
 func (b band) isUnheardBy(peer paxos.NodeID) bool {
 	isListening := b.anyLife(peer, func(l *processLife) bool { return l.overlaps(b.around(b.from)) })
-	return isListening && b.isSilent(peer, b.id) && !b.heard(peer, b.id, b.inner()) && !b.hasShutDown(b.id)
+	// A node that was short of space passes older messages to its replica again.
+	hasNewMessage := b.heard(peer, b.id, b.inner()) && b.anyLife(peer, func(l *processLife) bool {
+		return b.inner().containsAny(l.arrivedAt[b.id])
+	})
+	return isListening && b.isSilent(peer, b.id) && !hasNewMessage && !b.hasShutDown(b.id)
 }
 
 // isOutage checks that no write has succeeded during a band.

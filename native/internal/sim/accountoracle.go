@@ -222,7 +222,8 @@ func (v *accountView) leavesEvidence(r *reign) bool {
 		late := v.written(l)
 		late.from = max(late.from, r.from+2*v.slack)
 		late.to = min(late.to, r.to-time.Second)
-		return len(l.pauses) == 0 && l.heardDuring(r.life.id, late)
+		// On a slow link, the other messages of that time can be older than the election.
+		return len(l.pauses) == 0 && late.containsAny(l.claimedAt[r.ballot])
 	})
 }
 

@@ -55,6 +55,8 @@ type processLife struct {
 	// node has not passed to its replica, as during its start.
 	arrivedAt, heardAt [paxos.MaxNodes][]time.Duration
 	beatsTo            [paxos.MaxNodes][]time.Duration // when it sent a heartbeat to each peer
+	// claimedAt holds the times of the heartbeats in which the owner of a ballot has claimed to lead.
+	claimedAt map[paxos.Ballot][]time.Duration
 
 	lackedVoteAt time.Duration // the last time at which its disk had no vote, or 0
 
@@ -102,6 +104,7 @@ func (g *groundTruth) noteStart(p *Process) {
 		id:           p.ID(),
 		disk:         p.machine.disk,
 		startedEmpty: true,
+		claimedAt:    map[paxos.Ballot][]time.Duration{},
 	}
 	g.lives = append(g.lives, p.life)
 }
@@ -194,6 +197,9 @@ func (g *groundTruth) noteMessage(p *Process, m *paxos.Message) {
 		return
 	}
 	p.life.heardAt[m.From] = append(p.life.heardAt[m.From], p.world.now)
+	if m.Kind == paxos.Beat && m.Ballot != 0 && m.Ballot.Node() == m.From {
+		p.life.claimedAt[m.Ballot] = append(p.life.claimedAt[m.Ballot], p.world.now)
+	}
 }
 
 // noteArrival notes a frame that has spent the given interval in the network. A paused process reads

@@ -132,6 +132,7 @@ func (o *replicaObserver) Drained(out *paxos.Output) {
 	w := o.process.world
 	if o.started {
 		o.process.machine.diskWrites.add(out.Write)
+		o.process.machine.noteVoters(o.replica)
 		w.noteVotes(out.Write)
 		w.truth.noteOutput(o.process, o.replica, out)
 		w.checkReplacements(o.process, o.replica, out)

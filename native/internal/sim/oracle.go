@@ -192,7 +192,7 @@ func (w *World) shouldRecoverWithoutOperator(machines []*Machine) bool {
 	unharmed := 0
 	for _, m := range machines {
 		switch {
-		case m.unrepairedDamage != nil && m.unrepairedDamage.mayReplaceDisk:
+		case m.unrepairedDamage != nil && (m.unrepairedDamage.mayReplaceDisk || m.hasLostOnlyVote()):
 			return false
 		case m.unrepairedDamage != nil && len(m.unrepairedDamage.lostEntries) > 0:
 			needs = append(needs, m.unrepairedDamage.lostEntries...)
@@ -222,6 +222,25 @@ func (w *World) shouldRecoverWithoutOperator(machines []*Machine) bool {
 		})
 	}) && slices.ContainsFunc(machines, func(m *Machine) bool {
 		return w.canWinElection(m, machines, holders)
+	})
+}
+
+// noteVoters notes whether a machine's replica knows of no other voter, now or in a later slot.
+func (m *Machine) noteVoters(r *paxos.Replica) {
+	current := r.Members()
+	newest := r.Era().Members
+	if (current.Voters() | newest.Voters()).Without(m.ID) == 0 {
+		m.onlyVoterUpTo = r.Prefix() + 1
+	}
+}
+
+// hasLostOnlyVote reports whether damage has taken a vote that a node cast as the only voter, and
+// that no intact record shows to be chosen. No quorum can then say what was in that slot, even if
+// the lost entry has admitted a second voter.
+func (m *Machine) hasLostOnlyVote() bool {
+	d := m.unrepairedDamage
+	return slices.ContainsFunc(d.lostEntries, func(e lostEntry) bool {
+		return e.ballot != 0 && e.slot > d.chosenPrefix && d.chosenPrefix < m.onlyVoterUpTo
 	})
 }
 
