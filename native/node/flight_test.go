@@ -2,8 +2,12 @@ package node
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,4 +50,21 @@ func TestEachFlightRecorderFileCanBeReplayedAlone(t *testing.T) {
 	names, err = flight.List(c.dir(leader))
 	require.NoError(t, err)
 	require.Empty(t, names)
+}
+
+// The replica of a single node starts before its recorder does.
+func TestFirstFlightFileNamesTheVoters(t *testing.T) {
+	c := newCluster(t, 1, nil)
+	c.startAll()
+	n := c.nodes[c.leader()]
+	do(t, n, put("k", "v"))
+
+	// Listing the files would make the node repeat its configuration, so read the directory.
+	require.Eventually(t, func() bool {
+		files, _ := filepath.Glob(filepath.Join(c.dir(1), "flight-*.events*"))
+		return slices.ContainsFunc(files, func(name string) bool {
+			text, _ := os.ReadFile(name)
+			return strings.Contains(string(text), `"kind":"configure"`)
+		})
+	}, time.Minute, 10*time.Millisecond)
 }

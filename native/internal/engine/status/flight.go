@@ -36,7 +36,6 @@ type Flight struct {
 	eventFileBytesLeft      int        // the bytes left in the current file of events
 	inputFileBytesLeft      int        // the same for the file of inputs
 	stateTooLargeToRecord   bool       // the replica's state is too large to record
-	hasEventFile            bool       // this process has begun a file of events
 	fileLacksState          bool       // the current file of events needs appendStandingState
 
 	quiet quietState
@@ -217,9 +216,8 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 		return false
 	}
 	if p.Begins {
-		// The first file of a process gets its configuration when the replica starts.
-		f.fileLacksState = f.hasEventFile
-		f.hasEventFile = true
+		// The first file needs it too, because a replica can start before the recorder does.
+		f.fileLacksState = true
 		f.eventFileBytesLeft = f.Store.FileBytes()
 	}
 	f.eventFileBytesLeft -= len(p.Bytes)
