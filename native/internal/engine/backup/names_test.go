@@ -63,6 +63,14 @@ func TestFirstRestoreKeepsOtherFilesWhetherItSucceedsOrFails(t *testing.T) {
 	require.ElementsMatch(t, lookalikes, full.Names())
 }
 
+func TestRestoreBesideOtherFilesCanBeRepeatedBeforeItsMarkerExists(t *testing.T) {
+	d := diskWith(t, lookalikes...)
+	require.NoError(t, restoreTarget{d.Mount()}.writePlaceholder())
+
+	require.NoError(t, storeRestorer(t)(d.Mount()))
+	requireKept(t, d, lookalikes...)
+}
+
 func TestFirstRestoreRefusesAFileThatItWouldReplace(t *testing.T) {
 	work := storeRestorer(t)
 	for _, name := range []string{"DISK", "next", "ADDRESSES", "survivor-DISK"} {

@@ -88,7 +88,10 @@ func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 	}
 
 	// The placeholder is written before the marker, and removed after it.
-	if len(names) == 1 && names[0] == datafile.Manifest {
+	isLaterFile := func(name string) bool {
+		return name != datafile.Manifest && (needsMarker(name) || datafile.IsData(name))
+	}
+	if !slices.ContainsFunc(names, isLaterFile) {
 		if found, readErr := t.hasPlaceholder(); found || readErr != nil {
 			return stageRestoreInterrupted, errors.Join(err, readErr)
 		}
