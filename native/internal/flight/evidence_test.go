@@ -228,3 +228,16 @@ func TestSilentWitnessIsNotAMissingRecording(t *testing.T) {
 		require.Equal(t, want, strings.Contains(text, "The recording of node 3 is missing"), text)
 	}
 }
+
+func TestRepeatedConfigurationDoesNotMakeTheVotersUnknown(t *testing.T) {
+	c := newScriptedCluster()
+	c.record(2, "restart", "")
+	c.configure(2, 3, "1 2 3", ", as before")
+	c.run(5 * time.Second)
+	c.silent[1] = true
+	c.run(3 * time.Second)
+	c.elect(3)
+	c.run(3 * time.Second)
+	c.configure(2, 3, "1 2 3", ", as before")
+	require.Contains(t, c.accountText(2, 3), "without a working leader")
+}

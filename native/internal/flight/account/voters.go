@@ -82,6 +82,10 @@ func (n *node) configsSeenBy(p *process) (seen []config) {
 			c.witnesses = n.Witnesses(e)
 			c.from = e.At
 			c.era = int64(e.Ballot)
+			// A repetition adds nothing, and must not replace the earlier sighting.
+			if isRepeated && len(seen) > 0 && seen[len(seen)-1].era == c.era {
+				continue
+			}
 			c.isChange = isCurrent && !isRepeated
 			if !isCurrent {
 				c.isLate = c.era > firstEra && (p.beginning == beganEmpty || len(seen) > 0)
