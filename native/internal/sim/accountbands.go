@@ -137,22 +137,26 @@ func (b band) isOutage() bool {
 // lacksQuorum counts the voters. It checks the middle of even a short band, such as an election.
 func (b band) lacksQuorum() bool {
 	lacks := func(at time.Duration) bool {
-		return !slices.ContainsFunc(b.lives, func(l *processLife) bool { return b.reachesQuorum(l, at) })
+		lives := slices.DeleteFunc(slices.Clone(b.lives), func(l *processLife) bool {
+			return b.mayLookDead(l, at)
+		})
+		return !slices.ContainsFunc(lives, func(l *processLife) bool { return b.reachesQuorum(l, lives, at) })
 	}
 	return b.MayBeShorter || (lacks((b.from+b.to)/2) && b.inner().holdsThroughout(lacks))
 }
 
-// reachesQuorum reports whether a voter is in steady contact with a quorum around a moment.
-func (v *accountView) reachesQuorum(l *processLife, at time.Duration) bool {
+// reachesQuorum reports whether a voter is in steady contact with a quorum of the given processes
+// around a moment.
+func (v *accountView) reachesQuorum(l *processLife, among []*processLife, at time.Duration) bool {
 	during := interval{at - v.slack, at + v.slack}
 	members := v.steadyMembers(during)
-	if members == nil || !members.Voters().Has(l.id) || v.mayLookDead(l, at) {
+	if members == nil || !members.Voters().Has(l.id) {
 		return false
 	}
 
 	contacts := 1
-	for _, peer := range v.lives {
-		if peer.id != l.id && members.Voters().Has(peer.id) && !v.mayLookDead(peer, at) &&
+	for _, peer := range among {
+		if peer.id != l.id && members.Voters().Has(peer.id) &&
 			l.hearsSteadily(peer.id, during) && peer.hearsSteadily(l.id, during) {
 			contacts++
 		}
@@ -205,7 +209,7 @@ func (v *accountView) hasEvidentLeader(at time.Duration) bool {
 		isRecorded := v.hasWritten(r) && r.life.to == foreverDuration && r.life.stalledUntil == 0 &&
 			r.life.recordedUntil >= during.to
 		return isRecorded && !isReplaced && r.from < during.from && r.to > during.to &&
-			v.reachesQuorum(r.life, at)
+			v.reachesQuorum(r.life, v.lives, at)
 	})
 }
 

@@ -239,8 +239,9 @@ func (m *Machine) noteVoters(r *paxos.Replica) {
 // the lost entry has admitted a second voter.
 func (m *Machine) hasLostOnlyVote() bool {
 	d := m.unrepairedDamage
-	return slices.ContainsFunc(d.lostEntries, func(e lostEntry) bool {
-		return e.ballot != 0 && e.slot > d.chosenPrefix && d.chosenPrefix < m.onlyVoterUpTo
+	decided := max(d.chosenPrefix, d.intactSnapshotSlot)
+	return decided < m.onlyVoterUpTo && slices.ContainsFunc(d.lostEntries, func(e lostEntry) bool {
+		return e.ballot != 0 && e.slot > decided
 	})
 }
 
