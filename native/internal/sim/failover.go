@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -22,11 +23,18 @@ func failoverRegressionScripts() []Regression {
 // them must succeed long before an election timeout, and after a single campaign.
 func crashLeaderUnderLoad(s *scriptRunner) {
 	leader := s.leader()
-	for _, p := range s.processes() {
-		if p != leader {
-			s.startImpatientClients(p)
-		}
+	followers := slices.DeleteFunc(slices.Clone(s.processes()), func(p *Process) bool { return p == leader })
+	for _, p := range followers {
+		s.startImpatientClients(p)
 	}
+	s.sleep(s.Between(100*time.Millisecond, 200*time.Millisecond))
+
+	// The leader may have just answered all of those reads, so send it some that it cannot answer.
+	s.pauseProcess(leader, 10*time.Millisecond)
+	for _, p := range followers {
+		s.keepCalling(p, readNothing)
+	}
+	s.sleep(5 * time.Millisecond)
 	crashLeaderWithoutDuel(s, leader)
 }
 
@@ -34,6 +42,7 @@ func crashLeaderUnderLoad(s *scriptRunner) {
 // duel only if they notice a crash at about the same time, so one crash alone can hide them.
 func crashIdleAndBusyLeader(s *scriptRunner) {
 	leader := s.leader()
+	s.sleep(s.Between(100*time.Millisecond, 200*time.Millisecond))
 	crashLeaderWithoutDuel(s, leader)
 	s.startMachines(leader.machine)
 	s.sleep(4 * s.Plan.Election)
@@ -41,8 +50,7 @@ func crashIdleAndBusyLeader(s *scriptRunner) {
 	crashLeaderUnderLoad(s)
 }
 
-// crashLeaderWithoutDuel kills the leader after a short wait, and requires that exactly one
-// follower campaigns.
+// crashLeaderWithoutDuel kills the leader, and requires that exactly one follower campaigns.
 func crashLeaderWithoutDuel(s *scriptRunner, leader *Process) {
 	followerCampaigns := func() (n uint64) {
 		for _, p := range s.processes() {
@@ -54,7 +62,6 @@ func crashLeaderWithoutDuel(s *scriptRunner, leader *Process) {
 	}
 
 	before := followerCampaigns()
-	s.sleep(s.Between(100*time.Millisecond, 200*time.Millisecond))
 	s.crash(leader, foreverDuration)
 	s.sleep(s.Plan.Election)
 	s.require(followerCampaigns() == before+1, "failover", "the followers duel")
@@ -76,11 +83,11 @@ func reconnectUnderLoad(s *scriptRunner) {
 func (s *scriptRunner) startImpatientClients(p *Process) {
 	for range 3 {
 		s.keepCalling(p, s.serviceUnderTest.Probe)
-		s.keepCalling(p, func(ctx context.Context, p *Process) error {
-			return p.Engine.Read(ctx, func() {})
-		})
+		s.keepCalling(p, readNothing)
 	}
 }
+
+func readNothing(ctx context.Context, p *Process) error { return p.Engine.Read(ctx, func() {}) }
 
 // keepCalling repeats a client's call on a node until the run ends. Each call must succeed within a
 // quarter of the election timeout.
