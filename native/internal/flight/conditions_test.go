@@ -134,3 +134,17 @@ func TestOlderReleaseHasConditionsWithoutEnds(t *testing.T) {
 	require.Contains(t, lines[3], "(replay_refused) for 20.0 s, and it lasts to the end of the trace.")
 	require.Contains(t, lines[5], "The release of node 2 did not record all health conditions")
 }
+
+func TestSharedLineDoesNotLetADeadNodeReport(t *testing.T) {
+	c := newScriptedCluster()
+	c.isOld = [4]bool{2: true, 3: true}
+	says := "says: " + health.DiskFull.New().String()
+	c.run(5 * time.Second)
+	c.note(3, says)
+	c.silent[3] = true
+	c.run(700 * time.Millisecond)
+	c.note(2, says)
+	c.run(5 * time.Second)
+	require.Contains(t, c.accountText(), "10:09:05.0  Node 3 reports")
+	require.Contains(t, c.accountText(), "10:09:05.7  Node 2 reports")
+}

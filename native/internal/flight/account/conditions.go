@@ -43,6 +43,8 @@ type episode struct {
 	end          episodeEnd
 	// mayLastUntil is the latest possible end. It is after the span only if the end is unrecorded.
 	mayLastUntil Time
+	// recordedUntil is the time of the last event of the process that has reported it.
+	recordedUntil Time
 
 	lastLine conditionLine
 }
@@ -149,6 +151,7 @@ func (n *node) episodesOf(p *process) (all []*episode) {
 		}
 		if e == nil || isRepetition {
 			e = line.beginEpisode(n.Node, event.At)
+			e.recordedUntil = p.last
 			open[line.identity] = e
 			all = append(all, e)
 		}

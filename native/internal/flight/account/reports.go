@@ -26,7 +26,9 @@ func (r *report) last() *episode { return r.episodes[len(r.episodes)-1] }
 func (r *report) resembles(other *report) bool {
 	isNear := func(a, b Time) bool { return max(a-b, b-a) <= reportTolerance }
 	return slices.EqualFunc(r.episodes, other.episodes, func(a, b *episode) bool {
-		return a.end == b.end && a.beganEarlier == b.beganEarlier &&
+		// Otherwise the shared line could let a node report something after its death.
+		areBothRunning := max(a.from, b.from) <= min(a.recordedUntil, b.recordedUntil)
+		return a.end == b.end && a.beganEarlier == b.beganEarlier && areBothRunning &&
 			isNear(a.from, b.from) && isNear(a.to, b.to)
 	})
 }
