@@ -165,7 +165,7 @@ func (v *accountView) reachesQuorum(l *processLife, among []*processLife, at tim
 }
 
 // mayLookDead reports whether a stalled disk has ended a process's recording by the given time. If
-// the recorded nodes are then cut off from it, nothing tells that from its death.
+// the recorded nodes are then cut off from it, it looks the same as a dead process.
 func (v *accountView) mayLookDead(l *processLife, at time.Duration) bool {
 	isLost := v.isRecorded(l) && l.lostEvents && at > l.recordedUntil
 	return isLost && !v.heard(0, l.id, interval{at, l.to})

@@ -37,7 +37,7 @@ type Machine struct {
 	onStart           func(*Process) // if not nil, is called before a process opens the disk
 
 	diskWrites        diskWriteHistory
-	onlyVoterUpTo     paxos.Slot        // the last first undecided slot at which it knew of no other voter
+	onlyVoterUpTo     paxos.Slot        // its first undecided slot when it was last the only voter
 	earlierDiskCopies []*memfs.Disk     // earlier copies of the disk, oldest first
 	hasTornWrite      bool              // a power cut has torn a write since the node last started
 	diskRolledBack    bool              // to an earlier copy; anything may be forgotten

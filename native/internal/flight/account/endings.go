@@ -148,7 +148,7 @@ func (p *process) mayHaveSent(e *events.Event) bool {
 	}
 
 	ahead := int64(maxUnrecorded)
-	// An idle node may have recorded no message for days, but it sends less than one a millisecond.
+	// An idle node may have recorded no message for days, but it sends under 1,000 a second.
 	if p.endsIdle && e.At < p.latestEnd()+maxUnwritten {
 		ahead += int64(max(e.At-p.lastSend.At, 0) / events.Millisecond)
 	}

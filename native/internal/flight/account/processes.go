@@ -16,8 +16,8 @@ const (
 	// follower.
 	patienceInBeats = 4
 	minPatience     = 500 * events.Millisecond
-	// minBeats is the number of intervals on one link that it takes to know the usual one. With fewer,
-	// a single pause could pass for it.
+	// minBeats is the number of intervals that one link needs before their median can be trusted.
+	// With fewer, a single pause could be the median.
 	minBeats = 4
 	// firstCompleteFormat is the first version of the recordings that has all health conditions.
 	firstCompleteFormat = 2
