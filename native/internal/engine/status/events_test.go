@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -60,6 +61,24 @@ func TestElectionEventsAreExemptFromTheTraceRateLimit(t *testing.T) {
 	v.Note("installs a snapshot")
 	require.Regexp(t, `^.*prepare.*\n.*promise.*\n.*nack.*\n.*promise.*\n.*configure.*\n.*installs`,
 		string(v.flightRecorder.eventLines))
+}
+
+func TestRecordedConfigurationNamesItsWitness(t *testing.T) {
+	v := NewEvents(&base.Config{Node: 1}, &base.Turn{Wall: time.Unix(1, 0)})
+	v.flightRecorder = new(Flight)
+	for _, thirdDisk := range []paxos.DiskID{{3}, paxos.WitnessDisk(3)} {
+		members, err := paxos.NewMembers(2, 2,
+			paxos.Member{Node: 1, Life: 1, Disk: paxos.DiskID{1}},
+			paxos.Member{Node: 2, Life: 1, Disk: paxos.DiskID{2}},
+			paxos.Member{Node: 3, Life: 1, Disk: thirdDisk})
+		require.NoError(t, err)
+		v.Configured(&paxos.Governed{Members: members})
+	}
+
+	recorded := events.Parse(v.flightRecorder.eventLines)
+	require.Len(t, recorded.Events, 2)
+	require.Empty(t, recorded.Witnesses(&recorded.Events[0]))
+	require.Equal(t, []uint8{3}, recorded.Witnesses(&recorded.Events[1]))
 }
 
 func TestSamplingDoesNotHideAPeerThatSendsNoHeartbeats(t *testing.T) {
