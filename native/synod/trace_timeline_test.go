@@ -28,6 +28,23 @@ func TestFlightFilesOfEarlierReleasesGetATimeline(t *testing.T) {
 	})
 }
 
+func TestTraceSaysHowToIncludeAnEarlierFault(t *testing.T) {
+	t.Parallel()
+	c := releasedCluster(t, testenv.Releases(t, "0.11")[0].Commit)
+	file := filepath.Join(t.TempDir(), "incident.jsonl")
+	traceOfLast := func(period string) string {
+		return outputOf(t, "", "trace", "--out", file, "--last", period, c.dataDir(1), c.dataDir(2))
+	}
+
+	require.NotContains(t, traceOfLast("0"), "--last 0")
+	require.Regexp(t, `(?s)an earlier fault.*run this command with --last 0`, traceOfLast("1ms"))
+
+	// Somebody who receives the file cannot change its period.
+	received := outputOf(t, "", "run", file)
+	require.Contains(t, received, "an earlier fault")
+	require.NotContains(t, received, "--last")
+}
+
 func TestTraceOfTheDirectoriesIsWrittenAlthoughTheNodeReturnsAnError(t *testing.T) {
 	t.Parallel()
 	stranger := httptest.NewServer(http.NotFoundHandler())

@@ -226,7 +226,9 @@ func TestAccountMentionsAFaultFromBeforeItsPeriod(t *testing.T) {
 	c.run(time.Minute)
 	c.recordings[1].Dead = true
 	lines := c.account(10 * time.Second)
-	require.Regexp(t, `node 1 is silent\. .* at 10:09:24.0, .*--last 0`, lines[0])
+	require.Regexp(t, `node 1 is silent\. .* at 10:09:24.0\.$`, lines[0])
+	require.True(t, c.merge(10*time.Second).OmitsEarlierFault)
+	require.False(t, c.merge(0).OmitsEarlierFault)
 	require.Equal(t, []string{"At the end of the trace, node 3 leads, and node 1 is silent."}, lines[1:])
 }
 

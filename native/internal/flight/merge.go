@@ -22,6 +22,8 @@ type Trace struct {
 	Skipped int       // number of lines that were damaged or did not fit into the log
 	// Timeline is the one that the log stores, or nil if the recordings are empty.
 	Timeline *timeline.Timeline
+	// OmitsEarlierFault is set if the account mentions a fault that a longer span would include.
+	OmitsEarlierFault bool
 }
 
 // A Summary describes one node's contribution to a trace.
@@ -89,6 +91,7 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 		t.Skipped += s.Skipped
 	}
 	lines := history.Account(since, account.MaxLines)
+	t.OmitsEarlierFault = len(lines) > 0 && lines[0].MentionsEarlierFault
 
 	r.Merge(0)
 	t.Log = r.Log

@@ -105,7 +105,7 @@ func forEach(holds func(claim, *processLife) bool) func(claim) bool {
 // claimRules is applied in order, and each rule removes the clauses that it has matched.
 var claimRules = []claimRule{
 	rule(`^the trace covers [^.]*\.( at its beginning,)?`, claim.coversPeriod),
-	rule(`the recordings also hold an earlier fault or change, at T, .*`, claim.hasEarlierLine),
+	rule(`the recordings also hold an earlier fault or change, at T\.`, claim.hasEarlierLine),
 	rule(`the recordings? of N begins? with (its|their) new disks?, so until then [^.]*\.`,
 		forEach(claim.ranOnOldDisk)),
 	rule(`^the recordings? of N (is|are) missing.*`, claim.lacksRecording),

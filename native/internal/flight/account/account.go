@@ -51,6 +51,8 @@ type Line struct {
 	Clock          string // the time of day in UTC; empty in a remark about the whole period
 	Text           string
 	BeginsIncident bool
+	// MentionsEarlierFault is set in a heading that names a fault from before the account's period.
+	MentionsEarlierFault bool
 
 	// Band is the kind of band whose beginning or end the line announces, if any, and Nodes are its
 	// subjects. With these, the simulation compares the account with the timeline.
@@ -142,7 +144,7 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	markIncidents(facts)
 
 	clock := clockFor(period)
-	lines := []Line{{At: period.from, Text: h.heading(period, earlier)}}
+	lines := []Line{h.heading(period, earlier)}
 	remarks := h.closingRemarks(period, facts)
 	for _, f := range h.shorten(facts, maxLines-len(lines)-len(remarks), period) {
 		lines = append(lines, f.line(clock))

@@ -14,7 +14,7 @@ import (
 const minClockOffset = 100 * events.Millisecond
 
 // heading gives the period, and the faults that began before it.
-func (h *History) heading(period span, earlier []*fact) string {
+func (h *History) heading(period span, earlier []*fact) Line {
 	from, to := utc(period.from), utc(period.to)
 	text := fmt.Sprintf("The trace covers %s, from %s to %s UTC.",
 		from.Format(time.DateOnly), from.Format(time.TimeOnly), to.Format(time.TimeOnly))
@@ -32,11 +32,11 @@ func (h *History) heading(period span, earlier []*fact) string {
 	for _, f := range slices.Backward(earlier) {
 		if f.isFault {
 			when := clockFor(span{f.at, period.to})(f.at)
-			return text + " The recordings also hold an earlier fault or change, at " + when +
-				", which `synod trace --last 0` includes."
+			text += " The recordings also hold an earlier fault or change, at " + when + "."
+			return Line{At: period.from, Text: text, MentionsEarlierFault: true}
 		}
 	}
-	return text
+	return Line{At: period.from, Text: text}
 }
 
 // troublesAt returns a clause for each lasting fault at the given time.

@@ -27,7 +27,8 @@ type TraceReport struct {
 	LinkLacks  int                `json:"link_lacks"` // election and fault events not in the link
 	Sensitive  []string           `json:"sensitive"`  // see cli.SensitiveContents
 
-	timeline *timeline.Timeline
+	timeline          *timeline.Timeline
+	omitsEarlierFault bool
 }
 
 type nodeTraceSummary struct {
@@ -53,6 +54,7 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 	t := flight.Merge(recordings, last)
 	r.Account = append([]flight.Line{}, flight.AccountOf(t.Log)...)
 	r.timeline = t.Timeline
+	r.omitsEarlierFault = t.OmitsEarlierFault
 	r.Events = flight.CountEvents(t.Log)
 	r.Sensitive = cli.SensitiveContents(t.Log)
 	r.Began = t.Began.UTC()
@@ -102,12 +104,20 @@ func (r *TraceReport) Print(out io.Writer) {
 	if cli.IsTerminal(out) {
 		r.printSourcesAndLink(out)
 		fmt.Fprintln(out)
-		cli.PrintTimeline(out, r.timeline)
-		cli.PrintAccount(out, r.Account)
+		r.printTimelineAndAccount(out)
 	} else {
-		cli.PrintTimeline(out, r.timeline)
-		cli.PrintAccount(out, r.Account)
+		r.printTimelineAndAccount(out)
 		r.printSourcesAndLink(out)
+	}
+}
+
+func (r *TraceReport) printTimelineAndAccount(out io.Writer) {
+	cli.PrintTimeline(out, r.timeline)
+	cli.PrintAccount(out, r.Account)
+
+	// This advice is not part of the account, whose other readers cannot choose its period.
+	if r.omitsEarlierFault {
+		fmt.Fprint(out, "To include the earlier fault or change, run this command with --last 0.\n\n")
 	}
 }
 

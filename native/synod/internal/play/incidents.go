@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -261,7 +260,6 @@ func (c *localCluster) incidentSince(ctx context.Context, from time.Time,
 	}
 
 	t := flight.Merge(recordings, time.Since(from))
-	removeCommandAdvice(t.Log)
 	picture, err := flight.TimelineOf(t.Log)
 	if err != nil {
 		return Incident{}, err
@@ -280,18 +278,6 @@ func (c *localCluster) incidentSince(ctx context.Context, from time.Time,
 			Election{newSharedTrace(lines, e.Log), e.Replay})
 	}
 	return result, nil
-}
-
-// removeCommandAdvice takes the advice for users of `synod trace` out of an account. The page has
-// chosen the period, and its visitor has run no such command.
-func removeCommandAdvice(log *trace.Log) {
-	const advice = ", which `synod trace --last 0` includes"
-	for _, line := range flight.AccountOf(log) {
-		x := &log.Records[line.Event]
-		if before, after, found := strings.Cut(log.Names.Text(x.Note), advice); found {
-			x.Note = log.Names.Of(before + after)
-		}
-	}
 }
 
 func newSharedTrace(lines []byte, log *trace.Log) SharedTrace {
