@@ -91,6 +91,21 @@ func TestScenariosInDocsPass(t *testing.T) {
 	require.NotZero(t, shown)
 }
 
+// The playground presents a run with the title of a library scenario as a variation of that scenario.
+func TestScenariosInDocsBorrowNoTitleFromTheLibrary(t *testing.T) {
+	titlePattern := regexp.MustCompile(`(?m)^title .*`)
+	owners := map[string]string{}
+	for _, entry := range library.All() {
+		owners[titlePattern.FindString(entry.Text)] = entry.ID
+	}
+
+	for name, text := range markdownFiles(t) {
+		for _, title := range titlePattern.FindAllString(text, -1) {
+			assert.Empty(t, owners[title], "%s has the line %q", name, title)
+		}
+	}
+}
+
 // funcMentionPattern matches a link to a source file, and the functions that a document names after
 // it.
 var funcMentionPattern = regexp.MustCompile("\\]\\(([^)\\s]+\\.(?:go|ts))\\)((?:,? `[A-Za-z]+`)+)")
