@@ -73,6 +73,16 @@ func TestRealClusterFitsItsScreenshot(t *testing.T) {
 	p.awaitText(".narration", "3 of 3 nodes are up")
 	p.wait(fullyVisible(".measured") + " && " + fullyVisible(".cluster-view"))
 	p.wait(element(".incident .timeline") + " && " + fullyVisible(".incident-account"))
+
+	// The counts in the picture of the nodes can lag behind the result of the step.
+	p.wait(`(() => {
+		const numbers = (text, pattern) =>
+			[...text.replaceAll(",", "").matchAll(pattern)].map((match) => Number(match[1]));
+		const [writes] = numbers(document.body.textContent, /all (\d+) confirmed/g);
+		const labels = [...document.querySelectorAll(".cluster-view text")];
+		const entries = labels.flatMap((label) => numbers(label.textContent, /^(\d+) entries/g));
+		return entries.length === 3 && entries.every((count) => count >= writes);
+	})()`)
 	p.screenshot("cluster.webp")
 }
 
