@@ -100,6 +100,24 @@ func TestKilledNodeThatHadSteppedDownIsNotCalledTheLeader(t *testing.T) {
 	require.Contains(t, c.accountText(), "Node 1 falls silent without recording a shutdown")
 }
 
+func TestLateMessageOfAProcessThatRecordedNoneIsNotAnotherRestart(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.restart(2)
+	c.withoutRecording(2, func() { c.run(time.Second) })
+	lateID := 2<<28 | (c.sends[2] + 1)
+	c.now = c.now.Add(50 * time.Millisecond)
+	c.restart(2)
+	c.run(time.Second)
+	before := strings.Count(c.accountText(), "as if killed")
+
+	c.now = c.now.Add(50 * time.Millisecond)
+	c.record(3, "deliver", `,"id":%d,"from":"2","to":"3","message":"beat"`, lateID)
+	c.now = c.now.Add(10 * time.Millisecond)
+	c.note(3, "installs a snapshot")
+	require.Equal(t, before, strings.Count(c.accountText(), "as if killed"), c.accountText())
+}
+
 func TestLateMessageOfAnEarlierProcessIsNotAnotherRestart(t *testing.T) {
 	c := newScriptedCluster()
 	c.run(10 * time.Second)

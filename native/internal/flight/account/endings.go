@@ -26,6 +26,11 @@ const (
 	maxUnwritten = 2 * events.Second
 	// markLateness is how much longer than events.MarkInterval the next mark can take.
 	markLateness = events.Second
+	// messageNumbers is the count of numbers after which those of a node's messages wrap around.
+	messageNumbers = 1 << 28
+	// maxUnrecorded is how many messages can lie between two that are recorded, because a busy node
+	// records only a sample.
+	maxUnrecorded = 1 << 17
 )
 
 // explainEndings works out how and when each process has ended, and thus when each node was absent.
@@ -49,7 +54,7 @@ func (h *History) explainEndings() {
 func (h *History) explainEnding(n *node, p *process, next Time) {
 	// The recording may be an old copy, and the node may have run again since.
 	isFromAnother := func(e *events.Event) bool {
-		return isSendUnrecorded(e) && !p.mayHaveSent(e) && !n.isFromEarlierProcess(e, p)
+		return isSendUnrecorded(e) && !p.mayHaveSent(e) && !h.isFromEarlierProcess(e, n, p)
 	}
 	afterwards := span{p.last, next}
 	if p.ending == stopped {
@@ -139,10 +144,6 @@ func (p *process) latestEnd() Time {
 // mayHaveSent reports whether a message that the process has not recorded can be one of its own. A
 // process numbers its messages in order, from a random number.
 func (p *process) mayHaveSent(e *events.Event) bool {
-	const (
-		numbers       = 1 << 28
-		maxUnrecorded = 1 << 17 // a busy node records only a sample
-	)
 	if p.lastSend == nil {
 		return false
 	}
@@ -152,17 +153,36 @@ func (p *process) mayHaveSent(e *events.Event) bool {
 	if p.endsIdle && e.At < p.latestEnd()+maxUnwritten {
 		ahead += int64(max(e.At-p.lastSend.At, 0) / events.Millisecond)
 	}
-	return int64((e.ID-p.lastSend.ID+maxUnrecorded)%numbers) < maxUnrecorded+ahead
+	return isNumberedNear(e, p.lastSend, ahead)
+}
+
+// isNumberedNear reports whether a message's number is shortly before that of another message, or
+// less than ahead after it.
+func isNumberedNear(e, other *events.Event, ahead int64) bool {
+	return int64((e.ID-other.ID+maxUnrecorded)%messageNumbers) < maxUnrecorded+ahead
 }
 
 // isFromEarlierProcess reports whether a message is probably from a predecessor of a process. A slow
 // link can deliver it long after a restart.
-func (n *node) isFromEarlierProcess(e *events.Event, p *process) bool {
+func (h *History) isFromEarlierProcess(e *events.Event, n *node, p *process) bool {
 	if p.mayHaveSent(e) {
 		return false
 	}
 	earlier := n.processes[:slices.Index(n.processes, p)]
-	return slices.ContainsFunc(earlier, func(old *process) bool { return old.mayHaveSent(e) })
+	if slices.ContainsFunc(earlier, func(old *process) bool { return old.mayHaveSent(e) }) {
+		return true
+	}
+
+	// Unless the numbers of p are known, a wrong clock could make its messages look like older ones.
+	if p.lastSend == nil {
+		return false
+	}
+
+	// A predecessor may have recorded none of its messages, but its peers know their numbers too.
+	return slices.ContainsFunc(h.nodes, func(observer *node) bool {
+		heard := observer.deliveriesDuring(n.Node, span{0, p.start})
+		return len(heard) > 0 && isNumberedNear(e, heard[len(heard)-1], maxUnrecorded)
+	})
 }
 
 func isSendUnrecorded(e *events.Event) bool { return e.Delay == 0 }
@@ -205,7 +225,7 @@ func (h *History) lastSignOfLife(n *node, p *process, next Time) Time {
 				delay = Time(e.Delay-1) * events.Millisecond
 				continue
 			}
-			if !observer.mayHaveWaited(e) && !n.isFromEarlierProcess(e, p) {
+			if !observer.mayHaveWaited(e) && !h.isFromEarlierProcess(e, n, p) {
 				alive = max(alive, e.At-delay-observer.stallBefore(e))
 			}
 		}
