@@ -26,7 +26,7 @@ const (
 	maxUnwritten = 2 * events.Second
 	// markLateness is how much longer than events.MarkInterval the next mark can take.
 	markLateness = events.Second
-	// messageNumbers is the count of numbers after which those of a node's messages wrap around.
+	// messageNumbers is the value at which message numbers wrap around.
 	messageNumbers = 1 << 28
 	// maxUnrecorded is how many messages can lie between two that are recorded, because a busy node
 	// records only a sample.
@@ -156,8 +156,8 @@ func (p *process) mayHaveSent(e *events.Event) bool {
 	return isNumberedNear(e, p.lastSend, ahead)
 }
 
-// isNumberedNear reports whether a message's number is shortly before that of another message, or
-// less than ahead after it.
+// isNumberedNear reports whether the number of e is close to that of other. It may be lower by up to
+// maxUnrecorded, or higher by less than ahead.
 func isNumberedNear(e, other *events.Event, ahead int64) bool {
 	return int64((e.ID-other.ID+maxUnrecorded)%messageNumbers) < maxUnrecorded+ahead
 }

@@ -16,7 +16,7 @@ const (
 	// follower.
 	patienceInBeats = 4
 	minPatience     = 500 * events.Millisecond
-	// minBeats is the number of intervals that one link needs before their median can be trusted.
+	// minBeats is the number of heartbeat intervals that a link needs for a reliable median.
 	// With fewer, a single pause could be the median.
 	minBeats = 4
 	// firstCompleteFormat is the first version of the recordings that has all health conditions.
