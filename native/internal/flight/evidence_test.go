@@ -109,13 +109,13 @@ func TestLateMessageOfAProcessThatRecordedNoneIsNotAnotherRestart(t *testing.T) 
 	c.now = c.now.Add(50 * time.Millisecond)
 	c.restart(2)
 	c.run(time.Second)
-	before := strings.Count(c.accountText(), "as if killed")
+	require.Equal(t, 1, strings.Count(c.accountText(), "as if killed"), c.accountText())
 
 	c.now = c.now.Add(50 * time.Millisecond)
 	c.record(3, "deliver", `,"id":%d,"from":"2","to":"3","message":"beat"`, lateID)
 	c.now = c.now.Add(10 * time.Millisecond)
 	c.note(3, "installs a snapshot")
-	require.Equal(t, before, strings.Count(c.accountText(), "as if killed"), c.accountText())
+	require.Equal(t, 1, strings.Count(c.accountText(), "as if killed"), c.accountText())
 }
 
 func TestLateMessageOfAnEarlierProcessIsNotAnotherRestart(t *testing.T) {
