@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -82,7 +83,7 @@ func TestLastingWarningLetsTheRecorderFallQuiet(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()
-	n := c.nodes[c.leader()]
+	n := c.nodes[1]
 
 	var detail atomic.Int64
 	n.engine.AddConditions(func(set *health.Set) {
@@ -93,5 +94,10 @@ func TestLastingWarningLetsTheRecorderFallQuiet(t *testing.T) {
 		lines = n.engine.WrittenFlightRecording().Events
 		return bytes.HasSuffix(lines, []byte(`"note":"is idle"}`+"\n"))
 	})
-	require.Equal(t, 1, bytes.Count(lines, []byte("disk_nearly_full")))
+
+	count := func(prefix string) int { return bytes.Count(lines, []byte(`"note":"`+prefix+"the disk has ")) }
+	require.Equal(t, 1, count(events.Says), "%s", lines)
+	require.Zero(t, count(events.NoLongerSays), "%s", lines)
+	// Each file repeats the lasting conditions once. The warning may begin before or after that.
+	require.LessOrEqual(t, count(events.StillSays), 1, "%s", lines)
 }
