@@ -75,7 +75,7 @@ type Journal struct {
 	truncatingUpTo    paxos.Slot // the slot to truncate the log up to, or 0
 	startingSegment   bool
 	damageMarkToWrite bool // the value that the mark must have
-	batchTrailer      disk.Summary
+	trailer           trailerWriter
 	writeResult       logWriteResult
 	checkDirectoryAt  paxos.Time
 }
@@ -234,6 +234,7 @@ func (j *Journal) Trim() {
 	if j.unwrittenBytes == 0 && !j.writeJob.Running() {
 		j.pendingBatch = recordBatch{}
 		j.writingBatch = recordBatch{}
+		j.trailer = trailerWriter{}
 	}
 }
 
@@ -283,7 +284,7 @@ func (j *Journal) Work() {
 	if j.replica.IsOpen() {
 		j.identityRecord = j.replica.AppendHeader(j.identityRecord[:0])
 	}
-	j.batchTrailer = j.summarizer.encodeBatchTrailer(j.batchTrailer.Data)
+	j.trailer.prepare(j.summarizer)
 
 	j.writeStartedAt = now
 	j.loopTurn.Start(&j.writeJob)
@@ -319,7 +320,7 @@ func (j *Journal) writeAndSync() {
 		}
 	}
 
-	j.log.SetTrailer(j.batchTrailer)
+	j.trailer.set(j.log)
 	appendErr = cmp.Or(appendErr, j.append())
 
 	begin := j.cfg.Env.Now()
@@ -362,6 +363,7 @@ func (j *Journal) append() error {
 		if lsn != uint64(rec.lsn) {
 			return fmt.Errorf("node: record %d became record %d of the log", rec.lsn, lsn)
 		}
+		j.trailer.update(j.log) // the log may have written the earlier records to make space
 		j.maxSlot = rec.maxSlot
 		w.dropNext()
 	}

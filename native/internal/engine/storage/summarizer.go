@@ -92,14 +92,6 @@ func (sm *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
 	sm.unsyncedRecords = sm.unsyncedRecords[:left]
 }
 
-// encodeBatchTrailer encodes the facts into buf, for the trailer of the next batch.
-func (sm *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
-	return disk.Summary{
-		LSN:  uint64(sm.summary.lastLSN),
-		Data: sm.summary.appendTo(buf[:0], maxTrailerBallotRuns),
-	}
-}
-
 // Chosen returns the last slot that the durable records show to be chosen.
 func (sm *Summarizer) Chosen() paxos.Slot { return sm.summary.chosenUpTo }
 

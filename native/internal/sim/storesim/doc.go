@@ -85,6 +85,7 @@
 //     no exception. After a crash, one flipped, zeroed or unreadable block may hide the last batch.
 //     Other damage, or a bad block together with a torn write, may hide the last second. If both
 //     copies of the summary are lost too, any loss that no later batch reveals may be hidden.
+//   - A process that ends without a torn write leaves a trailer that describes all earlier batches.
 //   - Nodes recover without an operator if each lost entry that they need is readable on a running
 //     voter, or if the running voters that need nothing are a majority. An entry is readable if it
 //     is in a snapshot, is known to be chosen, or is a vote at the same ballot. A node does not
