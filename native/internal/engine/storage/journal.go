@@ -351,6 +351,13 @@ func (j *Journal) mayWriteOpenFile() bool {
 
 // append appends records until an error occurs. After disk.ErrNoRoom it may be called again.
 func (j *Journal) append() error {
+	// A copy-on-write file system may have had no space for the previous batch. Write that one first,
+	// so that the trailer of the next one can describe it.
+	if _, err := j.log.Sync(); err != nil {
+		return err
+	}
+	j.trailer.update(j.log)
+
 	w := &j.writingBatch
 	for w.nextToAppend < len(w.records) {
 		rec := &w.records[w.nextToAppend]
