@@ -2,7 +2,9 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
 )
@@ -32,7 +34,8 @@ func (w *World) checkLastTrailer(p *Process) {
 		return
 	}
 
-	last := records[len(records)-1]
+	// Harmless damage can leave a copy of older records beyond the end of the log.
+	last := slices.MaxFunc(records, func(a, b storedLogRecord) int { return cmp.Compare(a.LSN, b.LSN) })
 	trailer := segment[(last.endOffset+diskBlockBytes-1)&^(diskBlockBytes-1):]
 	if !bytes.HasPrefix(trailer, []byte(trailerMagic)) {
 		w.Fail("trailer", "node %d has no trailer after record %d", m.ID, last.LSN)

@@ -48,7 +48,7 @@ func (h *logBuilder) requireExactLoss(file string, lost paxos.Slot) {
 }
 
 func TestTrailerDescribesTheEarlierPartsOfASplitWrite(t *testing.T) {
-	// A segment takes 14 of these votes, so the longest write fills two and ends in a third.
+	// A segment takes about 14 of these votes, so the longest write fills two and ends in a third.
 	for last := paxos.Slot(15); last <= 31; last += 4 {
 		h := newJournaledLog(t)
 		h.writeVotes(1, last)
