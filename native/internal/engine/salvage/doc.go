@@ -19,6 +19,8 @@
 // node waits for the missing peers. It can also need them in these cases:
 //
 //   - A power cut interrupted a write, and the damage is in the records of the last second.
+//   - The node died between starting a log segment and writing to it, and the damage is in the
+//     last batch, which no trailer describes yet.
 //   - Several nodes have lost votes for entries that are not known to be chosen. An election needs
 //     a report on each slot from at least half of the voters, and only the candidate can count
 //     itself in a slot whose vote it has lost.
