@@ -284,7 +284,10 @@ func TestKillsAndRestartsOutsideTheStepsFormOneIncident(t *testing.T) {
 	require.Equal(t, http.StatusNoContent, p.post(t, "incidents/1", nil))
 
 	// The first kill comes from a terminal, and the second destroys the majority.
-	require.NoError(t, syscall.Kill(nodePID(t, p.dataDir, follower), syscall.SIGKILL))
+	pid := nodePID(t, p.dataDir, follower)
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+	time.Sleep(2 * time.Second) // the last sign of life precedes the exit by more than an incident's margin
+	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
 	in := p.latestIncident(t)
 	require.NotNil(t, in.Timeline)
 	require.Contains(t, in.Trace, fmt.Sprintf(`"node":"%d","kind":"crash"`, follower))

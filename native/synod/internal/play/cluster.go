@@ -187,6 +187,7 @@ func (c *localCluster) startNode(n *localNode) error {
 		return err
 	}
 
+	startedAt := time.Now()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -195,15 +196,15 @@ func (c *localCluster) startNode(n *localNode) error {
 	if restart {
 		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
 			cmd.Process.Pid))
-		c.incidents.noteProcessChange()
+		c.incidents.noteRestart()
 	}
 
-	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd) })
+	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd, startedAt) })
 	return nil
 }
 
 // awaitNodeExit waits until a node's process exits, and marks the node as stopped.
-func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
+func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd, startedAt time.Time) {
 	err := cmd.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -212,7 +213,7 @@ func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
 		c.log.writeLine(fmt.Sprintf("node %d has stopped: %v", n.id, err))
 	}
 	if c.ctx.Err() == nil {
-		c.incidents.noteProcessChange()
+		c.incidents.noteExit(n.id, startedAt)
 	}
 	n.process = nil
 	close(n.exited)

@@ -61,6 +61,14 @@ type incident struct {
 	err    error
 }
 
+// A change is something that happens to the cluster outside the steps.
+type change struct {
+	at time.Time // when it was noticed
+	// If a process has ended, these are its node and the time of its start.
+	endedNode int
+	startedAt time.Time
+}
+
 // byHand is the key of the incident that no step has caused.
 const byHand = ""
 
@@ -71,9 +79,9 @@ type incidents struct {
 	mu       sync.Mutex
 	latest   map[string]*incident // by the name of the step
 	count    int
-	isHeld   bool        // the changes belong to a step or a reset
-	changes  []time.Time // since the last step
-	leader   int         // as of leaderAt, or 0 after a change
+	isHeld   bool     // the changes belong to a step or a reset
+	changes  []change // since the last step
+	leader   int      // as of leaderAt, or 0 after a change
 	leaderAt time.Time
 }
 
@@ -98,7 +106,7 @@ func (all *incidents) endStep(name string, began time.Time, pause election.Pause
 	all.isHeld = false
 	// A kill by hand may have interrupted the step, and makes sense only together with its fault.
 	if failed {
-		all.changes = []time.Time{began}
+		all.changes = []change{{at: began}}
 	}
 	return all.open(name, began, pause, func(context.Context) {})
 }
@@ -114,11 +122,18 @@ func (all *incidents) clear() {
 	}
 }
 
-// noteProcessChange begins an incident, because a process has ended or restarted.
-func (all *incidents) noteProcessChange() {
+// noteRestart begins an incident, because a node has a new process.
+func (all *incidents) noteRestart() {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	all.noteChange(time.Now())
+	all.noteChange(change{at: time.Now()})
+}
+
+// noteExit begins an incident, because a node's process has ended.
+func (all *incidents) noteExit(node int, startedAt time.Time) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.noteChange(change{at: time.Now(), endedNode: node, startedAt: startedAt})
 }
 
 // noteLeader begins an incident if the leader has changed although all processes still exist. It
@@ -131,22 +146,22 @@ func (all *incidents) noteLeader(leader int) {
 	}
 
 	if all.leader != 0 && all.leader != leader && time.Since(all.leaderAt) < incidentReach {
-		all.noteChange(all.leaderAt)
+		all.noteChange(change{at: all.leaderAt})
 	}
 	all.leader = leader
 	all.leaderAt = time.Now()
 }
 
-func (all *incidents) noteChange(at time.Time) {
+func (all *incidents) noteChange(latest change) {
 	if all.isHeld {
 		return
 	}
 	all.leader = 0
-	all.changes = slices.DeleteFunc(all.changes, func(earlier time.Time) bool {
-		return at.Sub(earlier) > incidentReach
+	all.changes = slices.DeleteFunc(all.changes, func(earlier change) bool {
+		return latest.at.Sub(earlier.at) > incidentReach
 	})
-	all.changes = append(all.changes, at)
-	all.open(byHand, all.changes[0].Add(-incidentMargin), election.Pause{}, all.cluster.awaitSettled)
+	all.changes = append(all.changes, latest)
+	all.open(byHand, all.changes[0].at.Add(-incidentMargin), election.Pause{}, all.cluster.awaitSettled)
 }
 
 // open replaces an incident with one that lasts until wait returns.
@@ -157,12 +172,13 @@ func (all *incidents) open(name string, from time.Time, pause election.Pause,
 	ctx, cancel := context.WithCancel(all.cluster.ctx)
 	in := &incident{id: all.count, from: from, cancel: cancel, merged: make(chan struct{})}
 	all.latest[name] = in
+	changes := slices.Clone(all.changes)
 
 	go func() {
 		defer close(in.merged)
 		defer cancel()
 		wait(ctx)
-		in.result, in.err = all.cluster.incidentSince(ctx, from, pause)
+		in.result, in.err = all.cluster.incidentSince(ctx, from, changes, pause)
 	}()
 	return in.id
 }
@@ -251,14 +267,16 @@ func (c *localCluster) isStarting(ctx context.Context, n *localNode) bool {
 	return c.nodePID(n) != 0 && !n.isHealthy(ctx) && ctx.Err() == nil
 }
 
-// incidentSince merges the recordings from the given time on.
-func (c *localCluster) incidentSince(ctx context.Context, from time.Time,
+// incidentSince merges the recordings from the given time on, or from the first death among the
+// changes if that is earlier.
+func (c *localCluster) incidentSince(ctx context.Context, from time.Time, changes []change,
 	pause election.Pause) (Incident, error) {
 	recordings, err := c.recordings(ctx)
 	if err != nil {
 		return Incident{}, err
 	}
 
+	from = reachBackToDeaths(from, changes, recordings)
 	t := flight.Merge(recordings, time.Since(from))
 	picture, err := flight.TimelineOf(t.Log)
 	if err != nil {
@@ -278,6 +296,27 @@ func (c *localCluster) incidentSince(ctx context.Context, from time.Time,
 			Election{newSharedTrace(lines, e.Log), e.Replay})
 	}
 	return result, nil
+}
+
+// reachBackToDeaths returns a start of the period that includes the death of each ended process. A
+// trace dates a death by the last sign of life, which is well before the exit if the process was
+// suspended, or if a busy machine has noticed the exit late.
+func reachBackToDeaths(from time.Time, changes []change, recordings []*flight.Recording) time.Time {
+	if !slices.ContainsFunc(changes, func(c change) bool { return c.endedNode != 0 }) {
+		return from
+	}
+
+	history, _ := flight.Reconstruct(recordings)
+	for _, c := range changes {
+		for _, death := range history.Deaths(uint8(c.endedNode)) {
+			diedAt := time.UnixMicro(int64(death))
+			belongs := diedAt.After(c.startedAt) && c.at.Sub(diedAt) < incidentReach
+			if earlier := diedAt.Add(-incidentMargin); belongs && earlier.Before(from) {
+				from = earlier
+			}
+		}
+	}
+	return from
 }
 
 func newSharedTrace(lines []byte, log *trace.Log) SharedTrace {
