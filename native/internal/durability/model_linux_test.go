@@ -114,6 +114,10 @@ func (m *model) begin(name, args string) (succeeded func(result string), err err
 	for _, match := range stringPattern.FindAllStringSubmatch(args, 2) {
 		paths = append(paths, m.resolve(match[1]))
 	}
+	// strace can invent a call with meaningless arguments for a thread that dies at the exit.
+	if len(paths) == 0 {
+		return nil, nil
+	}
 	path := paths[0]
 	switch name {
 	case "unlinkat":

@@ -102,3 +102,10 @@ func TestDirectoryWithCorruptMetadataIsReportedAsDamaged(t *testing.T) {
 		What: "the device cannot read it: readdirent " + dir + ": structure needs cleaning"}
 	require.Contains(t, fmt.Sprint(c.Stderr), damage.Error())
 }
+
+func TestModelIgnoresCallsThatStraceInventsAtTheExit(t *testing.T) {
+	for _, name := range []string{"syscall_0xfffffffffffffffe", "unlinkat", "renameat"} {
+		line := "15610 " + name + "(0xffffffffffffff01, 0xc000012345, 0 <detached ...>\n"
+		require.NoError(t, newModel(t.TempDir()).follow(line))
+	}
+}
