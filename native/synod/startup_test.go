@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
@@ -111,6 +113,22 @@ func (c *laggingCluster) probe(path string) (status int, body string) {
 	return r.Status, r.Body
 }
 
+// putAtLaggingNode repeats a put only if node 3 has really lost its leader, as it can on a busy machine.
+func (c *laggingCluster) putAtLaggingNode(ctx context.Context, conn *grpc.ClientConn, key string) error {
+	const leaderChanges = "etcd_server_leader_changes_seen_total"
+	for {
+		before := c.metric(3, leaderChanges)
+		_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
+		if !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+			return err
+		}
+		keptLeader := c.metric(3, "synod_leader") > 0 && c.metric(3, leaderChanges) == before
+		if keptLeader {
+			return err
+		}
+	}
+}
+
 func TestNodeThatCatchesUpKeepsClientsWaitingAndAnswersItsOperator(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
@@ -131,10 +149,7 @@ func TestNodeThatCatchesUpKeepsClientsWaitingAndAnswersItsOperator(t *testing.T)
 	ctx, cancel := context.WithTimeout(c.loggedIn, 5*waitLimit)
 	defer cancel()
 	for _, conn := range []*grpc.ClientConn{direct, proxy} {
-		calls.Go(func() {
-			_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("patient")})
-			assert.NoError(t, err)
-		})
+		calls.Go(func() { assert.NoError(t, c.putAtLaggingNode(ctx, conn, "patient")) })
 		calls.Go(func() {
 			watcher := clientv3.NewWatchFromWatchClient(pb.NewWatchClient(conn), nil)
 			defer watcher.Close()
