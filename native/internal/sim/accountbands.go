@@ -149,11 +149,13 @@ func (b band) lacksQuorum() bool {
 // around a moment.
 func (v *accountView) reachesQuorum(l *processLife, among []*processLife, at time.Duration) bool {
 	during := interval{at - v.slack, at + v.slack}
-	members := v.steadyMembers(during)
-	if members == nil || !members.Voters().Has(l.id) {
+	config := v.steadyConfig(during)
+	// Voters cannot form a quorum of a configuration that only a node out of their reach has learned.
+	if config == nil || !config.Members.Voters().Has(l.id) || !l.hasLearned(config.Era, during.to) {
 		return false
 	}
 
+	members := &config.Members
 	contacts := 1
 	for _, peer := range among {
 		if peer.id != l.id && members.Voters().Has(peer.id) &&
@@ -171,9 +173,9 @@ func (v *accountView) mayLookDead(l *processLife, at time.Duration) bool {
 	return isLost && !v.heard(0, l.id, interval{at, l.to})
 }
 
-// steadyMembers returns the newest configuration that any node knows during an interval. It returns
+// steadyConfig returns the newest configuration that any node knows during an interval. It returns
 // nil if the configuration changes in that time.
-func (v *accountView) steadyMembers(during interval) *paxos.Members {
+func (v *accountView) steadyConfig(during interval) *learnedConfig {
 	var newest *learnedConfig
 	for _, l := range v.lives {
 		for i := range l.configs {
@@ -188,7 +190,12 @@ func (v *accountView) steadyMembers(during interval) *paxos.Members {
 	if newest == nil || newest.at >= during.from {
 		return nil
 	}
-	return &newest.Members
+	return newest
+}
+
+// hasLearned reports whether a process knows the configuration of an era by the given time.
+func (l *processLife) hasLearned(era paxos.Era, by time.Duration) bool {
+	return slices.ContainsFunc(l.configs, func(c learnedConfig) bool { return c.Era == era && c.at <= by })
 }
 
 // hearsSteadily reports whether a process never misses a peer for long during an interval.
