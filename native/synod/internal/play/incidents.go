@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/election"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/timeline"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -267,7 +268,7 @@ func (c *localCluster) isStarting(ctx context.Context, n *localNode) bool {
 	return c.nodePID(n) != 0 && !n.isHealthy(ctx) && ctx.Err() == nil
 }
 
-// incidentSince merges the recordings from the given time on, or from the first death among the
+// incidentSince merges the recordings from the given time on, or from a recent death among the
 // changes if that is earlier.
 func (c *localCluster) incidentSince(ctx context.Context, from time.Time, changes []change,
 	pause election.Pause) (Incident, error) {
@@ -276,8 +277,7 @@ func (c *localCluster) incidentSince(ctx context.Context, from time.Time, change
 		return Incident{}, err
 	}
 
-	from = reachBackToDeaths(from, changes, recordings)
-	t := flight.Merge(recordings, time.Since(from))
+	t, from := mergeSince(from, changes, recordings)
 	picture, err := flight.TimelineOf(t.Log)
 	if err != nil {
 		return Incident{}, err
@@ -298,15 +298,21 @@ func (c *localCluster) incidentSince(ctx context.Context, from time.Time, change
 	return result, nil
 }
 
-// reachBackToDeaths returns a start of the period that includes the death of each ended process. A
-// trace dates a death by the last sign of life, which is well before the exit if the process was
-// suspended, or if a busy machine has noticed the exit late.
-func reachBackToDeaths(from time.Time, changes []change, recordings []*flight.Recording) time.Time {
-	if !slices.ContainsFunc(changes, func(c change) bool { return c.endedNode != 0 }) {
-		return from
-	}
-
+// mergeSince returns the trace of an incident, and the start of its period.
+func mergeSince(from time.Time, changes []change,
+	recordings []*flight.Recording) (*flight.Trace, time.Time) {
 	history, _ := flight.Reconstruct(recordings)
+	from = reachBackToDeaths(from, changes, history)
+
+	// Merge counts back from the newest event. If no node has survived, that may even precede from.
+	newest := time.UnixMicro(int64(history.End()))
+	return flight.Merge(recordings, max(newest.Sub(from), incidentMargin)), from
+}
+
+// reachBackToDeaths returns a start of the period that includes the death of each ended process,
+// unless that process was silent for incidentReach. A trace dates a death by the last sign of life,
+// which is well before the exit if the process was suspended, or if the exit was noticed late.
+func reachBackToDeaths(from time.Time, changes []change, history *account.History) time.Time {
 	for _, c := range changes {
 		for _, death := range history.Deaths(uint8(c.endedNode)) {
 			diedAt := time.UnixMicro(int64(death))
