@@ -122,7 +122,9 @@ func (c *laggingCluster) putAtLaggingNode(ctx context.Context, conn *grpc.Client
 		if !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 			return err
 		}
-		keptLeader := c.metric(3, "synod_leader") > 0 && c.metric(3, leaderChanges) == before
+		// Unlike synod_leader, this metric does not count a leader that only the peer can hear.
+		hasLeader := c.metric(3, "etcd_server_has_leader") == 1
+		keptLeader := hasLeader && c.metric(3, leaderChanges) == before
 		if keptLeader {
 			return err
 		}
