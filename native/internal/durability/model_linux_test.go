@@ -115,7 +115,8 @@ func (m *model) begin(name, args string) (succeeded func(result string), err err
 		paths = append(paths, m.resolve(match[1]))
 	}
 	// strace can invent a call with meaningless arguments for a thread that dies at the exit.
-	if len(paths) == 0 {
+	takesOnePath := name == "unlinkat" || name == "mkdirat" || name == "openat"
+	if len(paths) == 0 || (len(paths) == 1 && !takesOnePath) {
 		return nil, nil
 	}
 	path := paths[0]

@@ -108,4 +108,8 @@ func TestModelIgnoresCallsThatStraceInventsAtTheExit(t *testing.T) {
 		line := "15610 " + name + "(0xffffffffffffff01, 0xc000012345, 0 <detached ...>\n"
 		require.NoError(t, newModel(t.TempDir()).follow(line))
 	}
+
+	// One of the meaningless pointers can happen to be readable.
+	line := `15610 renameat(0, "x", 0, 0xc000012345 <detached ...>` + "\n"
+	require.NoError(t, newModel(t.TempDir()).follow(line))
 }
