@@ -309,9 +309,10 @@ func mergeSince(from time.Time, changes []change,
 	return flight.Merge(recordings, max(newest.Sub(from), incidentMargin)), from
 }
 
-// reachBackToDeaths returns a start of the period that includes the death of each ended process,
-// unless that process was silent for incidentReach. A trace dates a death by the last sign of life,
-// which is well before the exit if the process was suspended, or if the exit was noticed late.
+// reachBackToDeaths moves the start of the period back to include the crash of each process that
+// exited, unless it recorded nothing for incidentReach. A trace uses the time when a process was
+// last active as the time of its crash. That can be long before the exit if the process was
+// suspended, or if the exit was noticed late.
 func reachBackToDeaths(from time.Time, changes []change, history *account.History) time.Time {
 	for _, c := range changes {
 		for _, death := range history.Deaths(uint8(c.endedNode)) {
