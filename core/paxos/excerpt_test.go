@@ -104,13 +104,14 @@ func TestReplicaRecordingReplaysIdenticallyFromAnyStartingPoint(t *testing.T) {
 var oldExcerpts embed.FS
 
 func TestReplicaRecordingsInEarlierFormatsStillReplay(t *testing.T) {
-	for _, version := range []string{"4", "5"} {
+	for version, hash := range map[string]uint64{"4": 0x5127806a8875e7d5, "5": 0xeaef03b85441af6e} {
 		b, err := oldExcerpts.ReadFile("testdata/excerpt-" + version)
 		require.NoError(t, err)
 		p := NewPlayer(1 << 20)
 		n, err := p.Play(b)
 		require.NoError(t, err)
 		require.Len(t, b, n)
+		require.Equal(t, hash, p.Hash())
 		require.Positive(t, p.Comparison().Decisions)
 		require.Zero(t, p.Comparison().Different)
 		require.Zero(t, p.Foreign().Abandoned)

@@ -37,7 +37,6 @@ func TestDamageThatAnEarlierReleaseFoundIsRepaired(t *testing.T) {
 	testenv.EachRelease(t, "0.4", func(t *testing.T, commit string) {
 		c := releasedDamagedCluster(t, commit)
 		require.True(t, c.hasUnrepairedDamage(2))
-		replayOld(t, filepath.Join(c.dir, "recording"))
 		c.startAll()
 		c.eventually("the repair", func() bool { return !c.hasUnrepairedDamage(2) })
 		client := c.client(2)

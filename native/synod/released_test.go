@@ -14,7 +14,6 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/core/trace"
-	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // releasedFile returns the path of a file that a release wrote. testdata/README.md describes them.
@@ -71,34 +70,7 @@ func TestDataDirectoriesOfEarlierReleasesPassVerificationAndAreServed(t *testing
 	})
 }
 
-// replayOld replays a file of an earlier version. The replica may have changed since then, so its
-// decisions may differ, but the file must open.
-func replayOld(t *testing.T, file string) (out string) {
-	t.Helper()
-	out, log, code := run(t, "replay", file)
-	require.Contains(t, []int{0, cli.ExitUnmet}, code, out+log)
-	require.Regexp(t, `^[0-9a-f]{16}  \d+ events`, out)
-	require.Contains(t, out, "recorded by another version")
-	require.NotContains(t, out, "wrongly")
-	return out
-}
-
-func TestFlightRecorderFilesOfEarlierReleasesAreMergedAndReplayed(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
-		c := releasedCluster(t, commit)
-		r, lines := runTrace(t, 0, c.dataDir(1), c.dataDir(2), c.dataDir(3))
-		require.Zero(t, r.Skipped)
-		require.Contains(t, lines, `"kind":"lead"`)
-		require.Len(t, r.Nodes, clusterSize)
-		for _, n := range r.Nodes {
-			replayOld(t, n.Inputs)
-		}
-	})
-}
-
-func TestRecordingsOfEarlierReleasesAreReplayed(t *testing.T) {
+func TestRecordingsOfEarlierReleasesHaveAllTheirEvents(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
 		report := testenv.ReadJSON[releasedReport](t, releasedFile(commit, "report.json"))
@@ -107,7 +79,6 @@ func TestRecordingsOfEarlierReleasesAreReplayed(t *testing.T) {
 				fmt.Sprintf(" %d events, ", events))
 		}
 	})
-	replayOld(t, "testdata/version3.inputs")
 }
 
 func TestScenarioAndTraceLinksOfEarlierReleasesStillOpen(t *testing.T) {
@@ -160,6 +131,8 @@ func TestPinReleaseWritesDataDirectoryAndRecordingFixtures(t *testing.T) {
 	report.Revision, report.Hash = fillAndKill(t, c)
 	testenv.Pack(t, releasedFile(commit, "nodes.tar.gz"), c.dir)
 	testenv.WriteJSON(t, releasedFile(commit, "report.json"), report)
+	// The test that pins the damaged node has run, because its file comes first.
+	testenv.WriteJSON(t, releasedFile(commit, "replays.json"), replayAll(t, commit))
 }
 
 // recordIncident kills and restarts the leader of a new cluster, and pins the link to the trace. It

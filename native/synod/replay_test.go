@@ -110,7 +110,7 @@ func TestRecordingFromTheOldestSupportedReleaseIsReplayed(t *testing.T) {
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "recording")
 	require.NoError(t, os.WriteFile(file, b, 0o600))
-	require.Contains(t, replayOld(t, file), " 1766 events, ")
+	require.Equal(t, "da0da33837a6ab42 1766 events, 1072 drains", replayOld(t, file))
 }
 
 // oneStepRecording returns a recording of one step of a new replica, labeled as made by the given
