@@ -38,6 +38,13 @@ func Releases(t testing.TB, since string) (all []Release) {
 	return all
 }
 
+// Previous returns the last pinned release, which is the only one that tests build.
+func Previous(t testing.TB) Release {
+	t.Helper()
+	all := Releases(t, "0.1")
+	return all[len(all)-1]
+}
+
 // EachRelease runs test as a parallel subtest for each pinned release from version since on.
 func EachRelease(t *testing.T, since string, test func(t *testing.T, commit string)) {
 	t.Helper()

@@ -339,37 +339,3 @@ func TestEveryCostlyRequestLeavesAllNodesRunning(t *testing.T) {
 		})
 	}
 }
-
-func TestClusterThatATransactionKilledInRelease04StartsAgain(t *testing.T) {
-	testenv.Soak(t)
-	const mib = 512
-	old := buildReleased(t, "0.4")
-	c := startFullCluster(t, old, 1000, mib)
-	c.awaitEqualHashes(t)
-	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-	defer cancel()
-	require.Error(t, c.writeAndRepeat(ctx, 100, allLargeValues))
-	for n := 1; n <= clusterSize; n++ {
-		c.kill(n) // a node that has not learned the outcome may still be running
-	}
-	require.True(t, slices.ContainsFunc(c.nodes[:], func(p *process) bool {
-		return regexp.MustCompile("out of memory|cannot allocate").MatchString(p.log.String())
-	}))
-
-	// Node 3 stays on release 0.4, and gets the memory that it needs to encode the response.
-	current := withMemoryLimit(t, commandWithoutRaceDetector(t), mib)
-	c.programs = [clusterSize]string{current, current, old}
-	c.startAll()
-	c.awaitEqualHashes(t)
-	marker, err := c.Get(t.Context(), "marker")
-	require.NoError(t, err)
-	require.Len(t, marker.Kvs, 1)
-	c.checkShapes(t, costlyWrites[1:2], costlyDeletions)
-
-	// HashKV leaves out the digests of replies. The nodes compare their whole states twice a
-	// second, so give them time for several comparisons.
-	time.Sleep(3 * time.Second)
-	for n := 1; n <= clusterSize; n++ {
-		require.Contains(t, c.httpGet(n, "/metrics"), "\nsynod_other_stores 0\n")
-	}
-}

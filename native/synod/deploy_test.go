@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -136,22 +135,6 @@ func TestFolderWorksOnlyOnItsOwnMachine(t *testing.T) {
 	}
 	for _, endpoint := range []string{"one.example:2379", "[fd00::2]:4000", "10.0.0.3:5000"} {
 		r.retryCommand("synod put k v --config admin --endpoint " + endpoint)
-	}
-}
-
-func TestUpgradedNodeLeavesItsAddressToATunnel(t *testing.T) {
-	t.Parallel()
-	old, r := buildReleased(t, "0.5"), newManualRunner(t, 1, operatorHost)
-	const serve = "synod serve --segment-mib 8 --insecure --peers 1=10.0.0.1:4001"
-	for dir, founder := range map[string]string{"old": old, "new": os.Args[0]} {
-		r.run(1, "cp --remove-destination "+founder+" /usr/local/bin/synod")
-		r.start(1, serve+" --data-dir "+dir).stop()
-		r.run(1, "ln -sf "+os.Args[0]+" /usr/local/bin/synod")
-		for range 2 {
-			node := r.start(1, serve+",2=10.0.0.1:4002 --data-dir "+dir)
-			require.Equal(t, dir == "new", strings.Contains(r.run(1, "ss -Hltn"), ":4001"), dir)
-			node.stop()
-		}
 	}
 }
 

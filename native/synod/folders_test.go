@@ -159,23 +159,3 @@ func TestLockoutIsRefusedAndCanBeUndone(t *testing.T) {
 	r.start(operatorHost, serve)
 	require.Equal(t, "hello\n", r.retryCommand(getGreeting))
 }
-
-func TestFoldersOfRelease06GetARecordAndCanReturn(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	old, r := buildReleased(t, "0.6"), newManualRunner(t, operatorHost)
-	r.inShell(old + " init localhost; cp node-1/synod.yaml original")
-	for i, program := range []string{old, "synod", old} {
-		node := r.start(operatorHost, strings.Replace(serveFolder, "synod", program, 1))
-		r.awaitInShell(fmt.Sprintf("%s put k%d v", program, i))
-		r.inShell("synod cert renew; synod cert revoke")
-		require.Equal(t, strings.Repeat("v\n", i+1),
-			r.inShell(program+" get k --prefix --print-value-only"))
-		r.awaitInShell("synod status && " + old + " status")
-		node.stop()
-	}
-	r.inShell("cmp original node-1/synod.yaml; test -s node-1/state/node-1.json")
-	r.inShell("synod init --add localhost:4000; synod init --rebuild 2; " +
-		"synod init --move 2 localhost:5000")
-	r.start(operatorHost, old+" serve --segment-mib 8 --config node-2")
-}

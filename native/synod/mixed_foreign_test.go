@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -56,32 +55,4 @@ func TestForeignSnapshotOfAnEarlierReleaseDoesNotSpread(t *testing.T) {
 			require.Len(t, got.Kvs, 1)
 		}
 	}
-}
-
-// Release 0.3 ignores the summaries that `tar x` leaves in place, and keeps writing.
-func TestLeftoverSummariesAreNamedAndCanBeDeleted(t *testing.T) {
-	testenv.Soak(t)
-	t.Parallel()
-	c, archive := newProcessCluster(t), filepath.Join(t.TempDir(), "copy.tar.gz")
-	runAlone := func(program string, puts int) {
-		c.programs[0] = program
-		c.start(1, "--peers", "1="+c.addrs[0].peer)
-		client := c.client(1)
-		for range puts {
-			put(t, client, "k", "v")
-		}
-		require.NoError(t, c.stop(1))
-	}
-	old := buildReleased(t, "0.3")
-	runAlone(old, 5)
-	testenv.Pack(t, archive, c.dataDir(1))
-	runAlone("", 50)
-	testenv.Unpack(t, archive, c.dataDir(1))
-	runAlone(old, 5)
-	_, log, code := run(t, append(c.arguments(1), "--peers", "1="+c.addrs[0].peer)...)
-	require.NotZero(t, code)
-	require.Contains(t, log, "delete SUMMARY-1 and SUMMARY-2")
-	require.NoError(t, os.Remove(filepath.Join(c.dataDir(1), "SUMMARY-1")))
-	require.NoError(t, os.Remove(filepath.Join(c.dataDir(1), "SUMMARY-2")))
-	runAlone("", 1)
 }

@@ -17,6 +17,16 @@ const auditedPut = "synod put greeting hello --config admin --endpoint localhost
 
 func (r *manualRunner) home() string { return filepath.Join(r.root(operatorHost), "home/operator") }
 
+// unpackFolders copies the folders of a release to the operator's host.
+func (r *manualRunner) unpackFolders(commit string) {
+	archive, err := filepath.Abs(releasedFile(commit, "folders.tar.gz"))
+	require.NoError(r.t, err)
+	r.runInNamespaces(operatorHost, "tar -C '"+r.home()+"' -xzf '"+archive+"'")
+	// The pinned certificates last for only a year.
+	r.run(operatorHost, `synod cert renew --config admin admin/{root,app,node-?}.crt
+		for n in node-?; do cp admin/$n.crt $n; done`)
+}
+
 // startLocalFolders starts three nodes from folders on the operator's host.
 func (r *manualRunner) startLocalFolders() {
 	for n := 1; n <= clusterSize; n++ {
@@ -38,13 +48,8 @@ func TestFoldersAndAuditLogsOfEarlierReleasesStillWork(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.6", func(t *testing.T, commit string) {
 		r := newManualRunner(t, operatorHost)
-		archive, err := filepath.Abs(releasedFile(commit, "folders.tar.gz"))
-		require.NoError(t, err)
-		r.runInNamespaces(operatorHost, "tar -C '"+r.home()+"' -xzf '"+archive+"'")
+		r.unpackFolders(commit)
 		released := r.lastAuditedPut()
-		// The pinned certificates last for only a year.
-		r.run(operatorHost, `synod cert renew --config admin admin/{root,app,node-?}.crt
-			for n in node-?; do cp admin/$n.crt $n; done`)
 		r.startLocalFolders()
 
 		const get = getGreeting + " --config admin --cert admin/app.crt --key admin/app.key"
