@@ -29,6 +29,9 @@ func markdownFiles(t *testing.T) map[string]string {
 	return all
 }
 
+// codeBlockPattern matches a block of code in a page. It captures the language and the code.
+var codeBlockPattern = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
+
 // goGuides names, for each document, the section with a Go program that a test follows in an empty
 // folder.
 var goGuides = map[string]string{

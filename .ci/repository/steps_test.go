@@ -98,11 +98,14 @@ func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
 		requiredVersion(t, "go.mod", etcdClientModule),
 		requiredVersion(t, "native/bench/node/etcd.mod", etcdClientModule),
 	} {
-		t.Run(version, func(t *testing.T) {
-			pin := "go mod edit -require " + etcdClientModule + "@" + version
-			runGuide(t, insertBefore(t, guide, "go mod tidy", pin))
-		})
+		t.Run(version, func(t *testing.T) { runGuide(t, pinEtcdClient(t, guide, version)) })
 	}
+}
+
+// pinEtcdClient makes a guide's `go mod tidy` choose the given version of etcd's client.
+func pinEtcdClient(t *testing.T, guide, version string) string {
+	t.Helper()
+	return insertBefore(t, guide, "go mod tidy", "go mod edit -require "+etcdClientModule+"@"+version)
 }
 
 // guidePrelude runs before a guide's commands. Modules come from the module cache or else the
@@ -114,9 +117,8 @@ trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 `
 
 var (
-	fileNamePattern  = regexp.MustCompile(`^(?://|#) ([\w/]+\.\w+)\n`)
-	codeBlockPattern = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
-	loopbackPattern  = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
+	fileNamePattern = regexp.MustCompile(`^(?://|#) ([\w/]+\.\w+)\n`)
+	loopbackPattern = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
 )
 
 // guideToScript converts a guide to a shell script and its expected output. A code block that
@@ -159,11 +161,17 @@ func withFreePorts(t *testing.T, text string) string {
 // runGuide runs a guide in one shell and an empty folder.
 func runGuide(t *testing.T, text string) {
 	t.Helper()
+	root, err := filepath.Abs(repoRoot)
+	require.NoError(t, err)
+	runGuideWithClone(t, root, text)
+}
+
+// runGuideWithClone is like runGuide, but the variable SYNOD names the folder root.
+func runGuideWithClone(t *testing.T, root, text string) {
+	t.Helper()
 	testenv.Slow(t)
 	t.Parallel()
 	typed, printed := guideToScript(t, withFreePorts(t, text))
-	root, err := filepath.Abs(repoRoot)
-	require.NoError(t, err)
 	ctx, stop := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer stop()
 	var out, log strings.Builder
