@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ func (d detRand) Read(b []byte) (int, error) {
 func crashOptions(fs FS, seed uint64) Options {
 	return Options{
 		Header:       func(dst []byte) []byte { return append(dst, "who and what"...) },
-		SegmentBytes: minSegmentBytes,
+		SegmentBytes: smallSegmentBytes,
 		BatchBytes:   6000,
 		FS:           fs,
 		Rand:         detRand{rand.New(rand.NewPCG(seed, 7))},
@@ -75,6 +76,13 @@ func (m *logModel) runWorkload(t *testing.T, fs *crashFS, seed uint64, batches i
 			}
 			require.NoError(t, err)
 			require.Equal(t, uint64(len(m.records)), lsn)
+		}
+		summary := Summary{m.acked, []byte("summary")}
+		l.SetTrailer(summary)
+		if rng.IntN(4) == 0 {
+			if err := l.WriteSummary(summary); err != nil && !fs.failed {
+				require.ErrorIs(t, err, ErrNoRoom)
+			}
 		}
 		to, err := l.Sync()
 		m.acked = max(m.acked, to)
@@ -195,6 +203,7 @@ func crashDuringLastBatch(t *testing.T, m *logModel,
 	for i, n := range sizes {
 		add(i+1, n)
 	}
+	l.SetTrailer(Summary{m.acked, []byte("trailer")})
 	fs.failAtStep = fs.steps
 	_, err = l.Sync()
 	require.ErrorIs(t, err, errPowerFailure)
@@ -205,7 +214,7 @@ func crashDuringLastBatch(t *testing.T, m *logModel,
 func TestLastWriteTornAtAnyByteIsTruncated(t *testing.T) {
 	var m logModel
 	before, w := crashDuringLastBatch(t, &m, 100, 700, 20, 1)
-	for n := range w.data {
+	for n := range len(bytes.TrimRight(w.data, "\x00")) + 1 {
 		fs, m := before.clone(), m
 		copy(fs.names[segmentName(1)].visible[w.off:], w.data[:n])
 		m.runWorkload(t, fs, 9, 2)
@@ -216,13 +225,19 @@ func TestLastWriteTornAtAnyByteIsTruncated(t *testing.T) {
 func TestLastWriteWithAnyMissingSectorsIsTruncated(t *testing.T) {
 	var m logModel
 	before, w := crashDuringLastBatch(t, &m, 700, 512, 800, 600, 500)
-	sectors := len(w.data) / sectorBytes
-	require.LessOrEqual(t, sectors, 8)
-	for subset := range 1 << sectors {
+	old := before.names[segmentName(1)].visible[w.off:]
+	var changed []int // offsets of the sectors that the write changes
+	for at := 0; at < len(w.data); at += sectorBytes {
+		if !bytes.Equal(old[at:][:sectorBytes], w.data[at:][:sectorBytes]) {
+			changed = append(changed, at)
+		}
+	}
+	require.Len(t, changed, 8, "seven sectors have records, and one has the trailer")
+
+	for subset := range 1 << len(changed) {
 		fs, m := before.clone(), m
-		for i := range sectors {
+		for i, at := range changed {
 			if subset>>i&1 == 1 {
-				at := i * sectorBytes
 				copy(fs.names[segmentName(1)].visible[int(w.off)+at:], w.data[at:at+sectorBytes])
 			}
 		}

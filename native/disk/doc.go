@@ -25,7 +25,7 @@
 // # Rules of recovery
 //
 // Any call can fail although every stored byte is intact. This package, and the code that repairs
-// its files, therefore follow three rules. They need Options.KeepSummary.
+// its files, therefore follow three rules.
 //
 //  1. An error is not an absence, and not a presence. If a lookup fails, the directory's listing
 //     decides whether the file exists. A replay fails if device errors cover more than one block
@@ -43,7 +43,7 @@
 //	DISK          the manifest: the version of all these formats, the disk ID, and the first and
 //	              last segment that must exist (text, replaced atomically)
 //	log-00000001  the segments, numbered without gaps
-//	SUMMARY-1, -2 two copies of the summary, if Options.KeepSummary is set
+//	SUMMARY-1, -2 two copies of the summary; a log from release 0.3 or earlier has none yet
 //	damaged-…     damaged files that have been replaced
 //	foreign-…     segments and snapshots that belong elsewhere; they are never deleted
 //	next          a segment that is being prepared; it is ignored until it is renamed
@@ -56,7 +56,7 @@
 //
 // The disk ID is 128 random bits, generated when the directory is created and made durable before
 // any record. A wiped disk therefore comes back as a different disk (`synod run B-11`), and a
-// directory that has lost a file is refused instead of being mistaken for a new one.
+// directory that has lost a file is reported as damaged instead of being mistaken for a new one.
 //
 // # Segments
 //
@@ -107,10 +107,10 @@
 //
 // # Summaries
 //
-// A later record cannot prove anything about the last block, which may hold dozens of batches. With
-// Options.KeepSummary, the log therefore stores its durable position in two more places, each time
-// with the caller's description of the records. A position is stored only after it is durable, so
-// a power failure never looks like damage.
+// A later record cannot prove anything about the last block, which may hold dozens of batches. The
+// log therefore stores its durable position in two more places, each time with the caller's
+// description of the records (see [Log.WriteSummary] and [Log.SetTrailer]). A position is stored
+// only after it is durable, so a power failure never looks like damage.
 //
 // The summary files are overwritten in place, one after the other, whenever the caller asks, in
 // [Log.Release], and before the first record of each new segment. They also repeat what is needed

@@ -14,11 +14,9 @@ func TestManifestFormats3And4MatchTheirGoldenFiles(t *testing.T) {
 			logDamaged: damaged, hasExternalState: true}
 		stored, err := os.ReadFile(name)
 		require.NoError(t, err)
-		got, err := parseManifest(stored, true)
+		got, err := parseManifest(stored)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 		require.Equal(t, stored, want.encode())
-		_, err = parseManifest(stored, false)
-		require.Equal(t, damaged, err != nil, "a damaged log must be read with its summary")
 	}
 }

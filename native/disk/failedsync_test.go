@@ -28,7 +28,7 @@ func TestRecordsReplayedAfterAFailedSyncSurviveAPowerCut(t *testing.T) {
 			if !evicts {
 				files = stickyCacheFS{files}
 			}
-			l, err := disk.Open("d", disk.Options{FS: files, KeepSummary: true,
+			l, err := disk.Open("d", disk.Options{FS: files,
 				SegmentBytes: 64 << 10, Header: func(b []byte) []byte { return append(b, 'h') }})
 			require.NoError(t, err)
 			require.NoError(t, l.Replay(nil, func(uint64, []byte) error { records++; return nil }))
@@ -56,7 +56,7 @@ func TestRecordsReplayedAfterAFailedSyncSurviveAPowerCut(t *testing.T) {
 func TestProbeReportsEveryFailedWriteAndLeavesTheLogUnusable(t *testing.T) {
 	d := memfs.New(1 << 20)
 	files := d.Mount()
-	l, err := disk.Open("d", disk.Options{FS: files, KeepSummary: true, SegmentBytes: 64 << 10,
+	l, err := disk.Open("d", disk.Options{FS: files, SegmentBytes: 64 << 10,
 		Header: func(b []byte) []byte { return append(b, 'h') }})
 	require.NoError(t, err)
 	require.NoError(t, l.Replay(nil, nil))

@@ -56,10 +56,6 @@ func (l *Log) segmentOwner(seq uint64) ID {
 // setAsideIfForeign renames the file with a segment's name if it belongs to another disk, and
 // reports whether it does. Call it before such a file is deleted or overwritten.
 func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
-	if !l.opt.KeepSummary {
-		return false, nil
-	}
-
 	id := l.segmentOwner(seq)
 	mayBeOurs := id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq))
 	if id == l.id || mayBeOurs {

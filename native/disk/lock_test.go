@@ -17,7 +17,7 @@ import (
 )
 
 func smallLogOptions() Options {
-	return Options{SegmentBytes: minSegmentBytes, BatchBytes: 2 * blockBytes, KeepSummary: true,
+	return Options{SegmentBytes: minSegmentBytes, BatchBytes: 2 * blockBytes,
 		Header: func(b []byte) []byte { return b }}
 }
 
@@ -26,7 +26,8 @@ func openSmallLog(t *testing.T, dir string, opt Options) *Log {
 	l, err := Open(dir, opt)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close()) })
-	require.NoError(t, l.Replay(nil, func(uint64, []byte) error { return nil }))
+	refuseGap := func(g Gap) error { return g.Err }
+	require.NoError(t, l.ReplayWithGaps(nil, refuseGap, func(uint64, []byte) error { return nil }))
 	return l
 }
 

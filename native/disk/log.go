@@ -20,7 +20,7 @@ const (
 	maxHeaderBytes  = 1 << 20
 )
 
-// Options configure a log. Header is required, and KeepSummary should be set.
+// Options configure a log. Header is required.
 type Options struct {
 	// Header appends to dst the header record that starts each segment. It must contain all state
 	// that a restart needs after the records that held the state have been released (`synod run
@@ -44,23 +44,6 @@ type Options struct {
 	FS FS
 	// Rand is the source of disk IDs and salts. If it is nil, crypto/rand is used.
 	Rand io.Reader
-	// SkipDamagedHeads lets Open succeed if a segment other than the last is missing or has a
-	// damaged header. The log then starts after that segment, and [Log.Skipped] reports the damage.
-	// The caller must refuse the log unless a snapshot covers the lost records. If DISK is damaged,
-	// Open uses the segments that it finds in the directory.
-	//
-	// Deprecated: Set KeepSummary, which also recovers the records of a segment whose header is
-	// damaged.
-	SkipDamagedHeads bool
-	// KeepSummary protects the end of the log and the segments' headers with a [Summary], which the
-	// caller supplies through [Log.WriteSummary] and [Log.SetTrailer]. Open then succeeds whichever
-	// files are damaged, provided that it can tell where the newest segment begins, and
-	// [Log.ReplayWithGaps] returns every record that is still readable. Damaged files are set aside
-	// instead of being deleted. KeepSummary overrides SkipDamagedHeads.
-	//
-	// Always set it. Opening a log without KeepSummary still works, but is deprecated, because such
-	// a log mistakes the loss of its last acknowledged records for a torn write.
-	KeepSummary bool
 }
 
 // Log is the write-ahead log in one directory. Call Open, then Replay, and only then the other
@@ -84,8 +67,8 @@ type Log struct {
 	knownFiles sync.Map
 
 	summaryFiles         logSummaryCopies
-	replayedBatchTrailer Summary       // the newest trailer that the last replay found
-	damagedFiles         *damagedFiles // nil unless Options.KeepSummary is set
+	replayedBatchTrailer Summary // the newest trailer that the last replay found
+	damagedFiles         *damagedFiles
 
 	// ioMu is held while a file is written and while the set of segments changes. The lock order is
 	// ioMu, then filesMu, then mu.
@@ -123,8 +106,12 @@ type Log struct {
 }
 
 // Open opens the log in dir, or creates the directory and an empty log. It returns a *LockedError
-// if another process has the log open, and a *CorruptError if a file is missing or has a damaged
-// header.
+// if another process has the log open.
+//
+// Open succeeds whichever files are missing or damaged, provided that it can tell where the newest
+// segment begins. Otherwise it returns a *CorruptError. [Log.Skipped] reports the damage, and
+// [Log.ReplayWithGaps] returns every record that is still readable. Damaged files are set aside
+// instead of being deleted.
 func Open(dir string, opt Options) (*Log, error) {
 	if err := opt.setDefaults(); err != nil {
 		return nil, err
@@ -132,9 +119,7 @@ func Open(dir string, opt Options) (*Log, error) {
 
 	l := &Log{dir: dir, fs: opt.FS, opt: opt, syncMode: "the caller's file layer", nextLSN: 1}
 	l.maxHeaderBytes = min(roundDownToBlock(opt.SegmentBytes/4), maxHeaderBytes)
-	if opt.KeepSummary {
-		l.damagedFiles = &damagedFiles{names: map[string]bool{}}
-	}
+	l.damagedFiles = &damagedFiles{names: map[string]bool{}}
 	if l.fs == nil {
 		if err := l.openOSDirectory(); err != nil {
 			return nil, fmt.Errorf("disk: opening %s: %w", dir, wrapDirectoryError(err))
@@ -158,9 +143,7 @@ func Open(dir string, opt Options) (*Log, error) {
 		return nil, err
 	}
 
-	if opt.KeepSummary {
-		l.guardDirectory()
-	}
+	l.guardDirectory()
 	direct := l.Status().Direct
 	l.activeBatch = newRecordBatch(opt.BatchBytes, direct)
 	l.flushingBatch = newRecordBatch(opt.BatchBytes, direct)
@@ -215,16 +198,8 @@ func (l *Log) openOSDirectory() error {
 
 // MaxRecordBytes returns the size of the largest record that Append accepts.
 func (l *Log) MaxRecordBytes() int {
-	room := min(int64(l.opt.BatchBytes), l.opt.SegmentBytes-l.maxHeaderBytes-l.trailerBytes())
+	room := min(int64(l.opt.BatchBytes), l.opt.SegmentBytes-l.maxHeaderBytes-trailerBytes)
 	return int(room) - frameHeaderBytes
-}
-
-// trailerBytes returns the space that must remain in a segment after each batch.
-func (l *Log) trailerBytes() int64 {
-	if l.opt.KeepSummary {
-		return blockBytes
-	}
-	return 0
 }
 
 // Append copies a record into the batch that the next Sync writes, and returns the record's LSN.
@@ -268,7 +243,7 @@ func (l *Log) recordFits(need int) bool {
 	b := l.activeBatch
 	seg := l.segments[len(l.segments)-1]
 	return b.usedBytes+need+blockBytes <= len(b.buf) && !seg.damaged &&
-		b.endOffset()+int64(need)+l.trailerBytes() <= seg.size
+		b.endOffset()+int64(need)+trailerBytes <= seg.size
 }
 
 // flushAndRollIfFull writes the current batch. It then starts a new segment if the current one has
@@ -336,9 +311,8 @@ func (l *Log) flush() error {
 // writeBatch makes a batch durable. A copy-on-write file system may run out of space even within a
 // preallocated file, in which case the next flush writes the batch again.
 func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
-	trailer := int(l.trailerBytes())
-	blocks := b.paddedBlocks(trailer + seg.zeroFillLength(b, trailer))
-	if trailer > 0 && l.batchTrailer.Data != nil {
+	blocks := b.paddedBlocks(trailerBytes + seg.zeroFillLength(b))
+	if l.batchTrailer.Data != nil {
 		encodeBatchTrailer(blocks[roundUpToBlock(b.usedBytes):], seg.crcSalt, l.batchTrailer)
 	}
 

@@ -18,8 +18,11 @@ import (
 
 func appendTestHeader(dst []byte) []byte { return append(dst, "node 1, life 1"...) }
 
+// smallSegmentBytes has room for a header, three of longRecords, and a trailer.
+const smallSegmentBytes = 4*blockBytes + trailerBytes
+
 func smallOptions(dir string) Options {
-	return Options{Header: appendTestHeader, SegmentBytes: minSegmentBytes}
+	return Options{Header: appendTestHeader, SegmentBytes: smallSegmentBytes}
 }
 
 // start opens and replays a log and returns the records that it holds.
@@ -46,7 +49,7 @@ func put(t testing.TB, l *Log, records ...string) {
 	}
 }
 
-// longRecords returns n records, each a third of the size of a small segment.
+// longRecords returns n records, of which three fill a small segment.
 func longRecords(n int) []string {
 	var out []string
 	for i := range n {
@@ -100,7 +103,7 @@ func TestUnsyncedRecordsAreLostAtClose(t *testing.T) {
 func TestEachSegmentStartsWithTheCallersHeaderRecord(t *testing.T) {
 	fs := newCrashFS(true)
 	promise := 0
-	opt := Options{SegmentBytes: minSegmentBytes, FS: fs, Header: func(dst []byte) []byte {
+	opt := Options{SegmentBytes: smallSegmentBytes, FS: fs, Header: func(dst []byte) []byte {
 		return fmt.Appendf(dst, "promise %d", promise)
 	}}
 	l, _ := start(t, "mem", opt)

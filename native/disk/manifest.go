@@ -72,13 +72,12 @@ func hasValidCRCLine(b []byte) bool {
 	return last > 0 && bytes.Equal(b, appendCRCLine(bytes.Clone(b[:last])))
 }
 
-// parseManifest parses the output of manifest.encode, and rejects anything else. It accepts the
-// manifest of a damaged log only for a caller that reads the summary.
-func parseManifest(b []byte, readsSummary bool) (manifest, error) {
+// parseManifest parses the output of manifest.encode, and rejects anything else.
+func parseManifest(b []byte) (manifest, error) {
 	is := func(format string) bool { return bytes.HasPrefix(b, []byte(format+"\n")) }
 	damaged := is(manifestFormatDamaged) || is(manifestFormatDamagedExternal)
 	m := manifest{
-		logDamaged:       readsSummary && damaged,
+		logDamaged:       damaged,
 		hasExternalState: is(manifestFormatExternalState) || is(manifestFormatDamagedExternal),
 	}
 
@@ -103,7 +102,7 @@ func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 }
 
 // readManifest reads the manifest, if there is one.
-func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error) {
+func readManifest(dir FS) (m manifest, found bool, err error) {
 	b, err := readSmallFile(dir, datafile.Manifest)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, false, nil
@@ -112,7 +111,7 @@ func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error)
 		return m, true, err
 	}
 
-	m, err = parseManifest(b, readsSummary)
+	m, err = parseManifest(b)
 	return m, true, err
 }
 

@@ -72,8 +72,8 @@ func (l *Log) recordSkippedDamage(damage error) {
 // there is one. It reports isNew if the directory holds no log yet. It removes the segments of
 // other disks from the list of segment numbers.
 func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bool, err error) {
-	m, found, damage := readManifest(l.fs, l.opt.KeepSummary)
-	if damage == nil && found && l.opt.KeepSummary {
+	m, found, damage := readManifest(l.fs)
+	if damage == nil && found {
 		*numbers, damage = l.checkOwner(m, *numbers)
 	}
 	if damage != nil && !errors.As(damage, new(*CorruptError)) {
@@ -82,7 +82,7 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 
 	if damage != nil || !found {
 		m.id, err = l.ownerWithoutManifest(*numbers)
-		if err == nil && l.opt.KeepSummary && m.id != (ID{}) {
+		if err == nil && m.id != (ID{}) {
 			*numbers, err = l.checkOwner(m, *numbers)
 		}
 		if err != nil && !errors.As(err, new(*CorruptError)) {
@@ -91,11 +91,9 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 	}
 
 	present := *numbers
-	if l.opt.KeepSummary {
-		summary, err = l.readSummaryFiles(m.id)
-		if err != nil {
-			return nil, false, err
-		}
+	summary, err = l.readSummaryFiles(m.id)
+	if err != nil {
+		return nil, false, err
 	}
 
 	if damage == nil && !found {
@@ -107,7 +105,6 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 			len(present))
 	}
 
-	mayInferRange := l.opt.KeepSummary || (l.opt.SkipDamagedHeads && found)
 	switch {
 	case damage == nil: // the manifest gives the range
 	case summary != nil:
@@ -116,7 +113,7 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 			oldestSegment: summary.oldestSegment,
 			newestSegment: summary.newestSegment(),
 		}
-	case len(present) > 0 && mayInferRange:
+	case len(present) > 0:
 		// If the newest segment was lost too, only the node's peers can detect that.
 		m.oldestSegment = present[0]
 		m.newestSegment = present[len(present)-1]
@@ -125,9 +122,7 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 	}
 
 	l.manifest = m
-	if l.opt.KeepSummary {
-		damage = cmp.Or(damage, l.updateSegmentRange(present, summary))
-	}
+	damage = cmp.Or(damage, l.updateSegmentRange(present, summary))
 	l.recordSkippedDamage(damage)
 	return summary, false, nil
 }
@@ -171,7 +166,7 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 		p, placed := summary.lookupSegment(seq)
 		newest := seq == l.manifest.newestSegment
 		switch {
-		case l.opt.KeepSummary && s.headerRecord != nil: // only the size of the file is wrong
+		case s.headerRecord != nil: // only the size of the file is wrong
 		case placed:
 			s.firstLSN = p.First
 			s.size = p.Size
@@ -185,13 +180,8 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 			l.emptySegmentErr = damage
 			l.segments = l.segments[:len(l.segments)-1]
 			_ = s.file.Close() // nothing was written to it
-		case newest || (!l.opt.KeepSummary && !l.opt.SkipDamagedHeads):
+		case newest:
 			return damage // for the newest segment, nothing shows where the log ended
-		case !l.opt.KeepSummary:
-			for _, s := range l.segments {
-				_ = s.file.Close() // nothing was written to it
-			}
-			l.segments = nil
 		}
 		s.damaged = true
 		l.recordSkippedDamage(damage)

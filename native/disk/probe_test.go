@@ -49,7 +49,7 @@ func (b *badBlocksFS) Rename(from, to string) error {
 var probeSummary = disk.Summary{LSN: 1, Data: []byte("summary")}
 
 func openForProbe(t *testing.T, files disk.FS) *disk.Log {
-	l, err := disk.Open("d", disk.Options{FS: files, KeepSummary: true, SegmentBytes: 64 << 10,
+	l, err := disk.Open("d", disk.Options{FS: files, SegmentBytes: 64 << 10,
 		Header: func(b []byte) []byte { return append(b, 'h') }})
 	require.NoError(t, err)
 	return l

@@ -45,11 +45,9 @@ func (d *damagedFiles) forget(name string) {
 }
 
 func (d *damagedFiles) forgetAll() {
-	if d != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		clear(d.names)
-	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	clear(d.names)
 }
 
 // quarantine renames a file if it is damaged, and reports whether the file is gone as a result.
@@ -87,9 +85,9 @@ func (d *damagedFiles) removeOrQuarantine(dir FS, name string) error {
 	return err
 }
 
-// NoteDamage tells a log that keeps a summary about a *CorruptError that the caller has found. The
-// file is then set aside instead of being deleted, and new snapshots are verified before they
-// replace anything. NoteDamage may wait for a rename.
+// NoteDamage tells the log about a *CorruptError that the caller has found. The file is then set
+// aside instead of being deleted, and new snapshots are verified before they replace anything.
+// NoteDamage may wait for a rename.
 func (l *Log) NoteDamage(err error) { _ = l.damagedFiles.addFromError(err) }
 
 // RemoveDamaged deletes the damaged files that were set aside after they had been replaced. Call it

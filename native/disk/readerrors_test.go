@@ -175,7 +175,7 @@ func openOnDisk(t *testing.T, d *memfs.Disk) *disk.Log {
 }
 
 func openLogIn(dir disk.FS) (*disk.Log, error) {
-	return disk.Open("d", disk.Options{FS: dir, KeepSummary: true,
+	return disk.Open("d", disk.Options{FS: dir,
 		SegmentBytes: 1 << 20, BatchBytes: 384 << 10,
 		Header: func(b []byte) []byte { return append(b, 'h') }})
 }

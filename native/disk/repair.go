@@ -27,7 +27,7 @@ func (l *Log) checkHeads() error {
 		return nil // there is nothing left to repair
 	}
 
-	m, _, err := readManifest(l.fs, l.opt.KeepSummary)
+	m, _, err := readManifest(l.fs)
 	if err != nil {
 		return err
 	}
@@ -70,8 +70,8 @@ func (s *segment) agreesWithHeader(read *segment) bool {
 }
 
 // MarkDamaged records in the manifest whether the directory has damage that is not repaired yet.
-// While it does, Open fails with a *VersionError unless Options.KeepSummary is set, and so does
-// every release up to 0.3. If the error wraps ErrNoRoom, the call may be retried.
+// While it does, the releases that ignore the summary refuse the directory. If the error wraps
+// ErrNoRoom, the call may be retried.
 func (l *Log) MarkDamaged(damaged bool) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()

@@ -12,9 +12,15 @@ import (
 // The callbacks must not retain their arguments or call the log. The first header record holds the
 // state that must be kept from the records released before it.
 //
-// Replay cuts off a torn tail, and reports damage as a *CorruptError with the file and offset. If a
-// callback fails, Replay stops and returns its error. Replay may be called only once.
+// Replay cuts off a torn tail, and reports damage as a *CorruptError with the file and offset. That
+// includes the damage that Open has skipped. If a callback fails, Replay stops and returns its
+// error. Replay may be called only once.
 func (l *Log) Replay(header func([]byte) error, record func(lsn uint64, rec []byte) error) error {
+	// The oldest records may be missing, and no gap would show that.
+	if l.damageSkippedByOpen != nil {
+		return l.damageSkippedByOpen
+	}
+
 	r := logReplayer{onRecord: record}
 	if header != nil {
 		r.onHeader = func(s Segment) error { return header(s.Head) }

@@ -44,11 +44,11 @@ type segment struct {
 // zeroFillLength returns how many zero bytes to write after a batch. The first write to a
 // preallocated block takes about 50% longer, because the file system must also update its metadata.
 // A small batch that pays this cost therefore also initializes the blocks for the batches that
-// follow. trailer is the size of the trailer, which precedes the zeros.
-func (s *segment) zeroFillLength(b *recordBatch, trailer int) int {
+// follow. The zeros come after the trailer.
+func (s *segment) zeroFillLength(b *recordBatch) int {
 	const small = 32 << 10
 	const ahead = 256 << 10
-	end := b.fileOffset + int64(roundUpToBlock(b.usedBytes)+trailer)
+	end := b.fileOffset + int64(roundUpToBlock(b.usedBytes)+trailerBytes)
 	if b.usedBytes > small {
 		s.lastLargeBatchEnd = end
 	}

@@ -11,15 +11,10 @@ import (
 )
 
 // removeObsoleteSegments deletes the segments that are older than any that the manifest lists. A
-// power failure during Release can leave them behind. A segment that is newer than any listed one
-// is reported as damage. If the log keeps a summary and is damaged, the old segments are set aside.
+// power failure during Release can leave them behind. If the log is damaged, they are set aside
+// instead.
 func (l *Log) removeObsoleteSegments(present []uint64) error {
 	for _, seq := range present {
-		if seq > l.manifest.newestSegment && !l.opt.KeepSummary {
-			return newCorruptError(segmentName(seq), 0,
-				"unexpected file: DISK lists segments %d to %d",
-				l.manifest.oldestSegment, l.manifest.newestSegment)
-		}
 		if seq < l.manifest.oldestSegment {
 			foreign, err := l.setAsideIfForeign(seq)
 			if err != nil {
@@ -248,7 +243,7 @@ func (l *Log) Release(below uint64) error {
 		return l.markFailed(err)
 	}
 
-	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segments
+	present, err := l.segmentNumbers() // Open may have left obsolete segments in a damaged log
 	if err == nil {
 		err = l.removeObsoleteSegments(present)
 	}

@@ -185,7 +185,7 @@ func (l *Log) ensureBallastFile() {
 	}
 
 	// probeWithoutMetadata needs a block that has been written before.
-	if l.hasBallastFile && l.opt.KeepSummary && !l.ballastWritten.Load() {
+	if l.hasBallastFile && !l.ballastWritten.Load() {
 		err := overwriteFile(l.fs, datafile.Ballast, alignedBuffer(blockBytes))
 		l.ballastWritten.Store(err == nil)
 	}

@@ -13,7 +13,7 @@ import (
 
 // A Summary describes the records up to LSN, all of which were durable when it was made. The log
 // stores summaries away from those records, so that it notices if they are lost, and the caller can
-// tell what they held. See Options.KeepSummary.
+// tell what they held.
 type Summary struct {
 	LSN  uint64
 	Data []byte // the caller's description of the records
@@ -23,7 +23,8 @@ type Summary struct {
 const (
 	summaryFileMagic   = "synodsu1"
 	batchTrailerMagic  = "synodtr1"
-	trailerHeaderBytes = 24 // bytes before a trailer's data
+	trailerBytes       = blockBytes // the space that must remain in a segment after each batch
+	trailerHeaderBytes = 24         // bytes before a trailer's data
 )
 
 // logSummaryFile is the content of one copy of the summary.

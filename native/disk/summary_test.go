@@ -16,7 +16,7 @@ import (
 
 func summaryOptions(fs FS) Options {
 	opt := crashOptions(fs, 1)
-	opt.KeepSummary, opt.SegmentBytes = true, 8*blockBytes
+	opt.SegmentBytes = 8 * blockBytes
 	return opt
 }
 
@@ -274,12 +274,16 @@ func TestPowerFailureIsNeverReportedAsCorruption(t *testing.T) {
 	}
 }
 
-func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
+// A program that ignores the summary reads only the first format, and so refuses a damaged log.
+func TestLogMarkedAsDamagedHasAnotherFormatUntilItIsRepaired(t *testing.T) {
 	fs := partlySummarizedLog(t, 1, 1)
 	for _, damaged := range []bool{true, false} {
-		l, _, _ := surveyDamage(t, fs)
+		l, records, _ := surveyDamage(t, fs)
+		require.Equal(t, []uint64{1}, records)
 		require.NoError(t, l.MarkDamaged(damaged))
-		_, err := countRecords(fs.clone())
+
+		stored := string(fs.names[datafile.Manifest].visible)
+		err := CheckVersion(datafile.Manifest, stored, manifestFormat)
 		if damaged {
 			require.ErrorAs(t, err, new(*VersionError))
 		} else {

@@ -75,9 +75,9 @@ func (f *osFS) ifPresent(change func() error) error {
 }
 
 // CheckDirectory reports whether the log's directory still has the name under which it was opened
-// and, with Options.KeepSummary, has not received the manifest of another disk. Otherwise the log
-// opens, creates, renames and removes nothing under that name, and such attempts fail with
-// ErrNoRoom. The directory may then still exist elsewhere, unless deleted is true.
+// and has not received the manifest of another disk. Otherwise the log opens, creates, renames and
+// removes nothing under that name, and such attempts fail with ErrNoRoom. The directory may then
+// still exist elsewhere, unless deleted is true.
 func (l *Log) CheckDirectory() (present, deleted bool) {
 	f, ok := l.osDirectory()
 	if !ok || f.checkPresent() == nil {

@@ -13,7 +13,7 @@ import (
 // A file from another version is not damage: the error names its format and the next step.
 func TestUnknownFormatVersionIsNotReportedAsDamage(t *testing.T) {
 	for prefix, wantErr := range map[string]string{
-		"synod disk 2\nnew yes\n": "DISK has format 2, and this program reads format 1: a newer",
+		"synod disk 5\nnew yes\n": "DISK has format 5, and this program reads format 1: a newer",
 		"synod disk 12\n":         "DISK has format 12, and this program reads format 1: a newer",
 		"synod disk 0\n":          "DISK has format 0, and this program reads format 1: an older",
 	} {

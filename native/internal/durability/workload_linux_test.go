@@ -79,7 +79,7 @@ func keyOf(i int) string { return fmt.Sprintf("key-%08d", i) }
 func valueOf(key string) []byte { return []byte(strings.Repeat(key[len("key"):], 200)) }
 
 func logOptions(mode string) disk.Options {
-	return disk.Options{SegmentBytes: 32 << 10, BatchBytes: 8 << 10, KeepSummary: true,
+	return disk.Options{SegmentBytes: 32 << 10, BatchBytes: 8 << 10,
 		Buffered: mode == buffered, Header: func(b []byte) []byte { return b }}
 }
 

@@ -171,9 +171,8 @@ func (dc *dataDirCheck) identifyNodeAndFiles() error {
 	}
 
 	log, err := disk.Open(dc.Path, disk.Options{
-		FS:          dc.files,
-		KeepSummary: true,
-		Header:      func(b []byte) []byte { return b },
+		FS:     dc.files,
+		Header: func(b []byte) []byte { return b },
 	})
 	if err != nil {
 		if id, head := disk.HeaderIn(dc.files); head != nil {

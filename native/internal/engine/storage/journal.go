@@ -165,7 +165,6 @@ func (j *Journal) open() error {
 		},
 		Logger:       c.Logger,
 		Buffered:     c.Buffered,
-		KeepSummary:  true,
 		FS:           c.Files,
 		Rand:         base.RandomReader{Env: c.Env},
 		SegmentBytes: c.SegmentBytes,

@@ -35,10 +35,9 @@ type Stopped struct {
 func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	c.Codec = m
 	log, err := disk.Open(c.Dir, disk.Options{
-		FS:          c.Files,
-		KeepSummary: true,
-		BatchBytes:  4096, // nothing is appended
-		Header:      func(b []byte) []byte { return b },
+		FS:         c.Files,
+		BatchBytes: 4096, // nothing is appended
+		Header:     func(b []byte) []byte { return b },
 	})
 	if err != nil {
 		return nil, c.WithDir(err)
