@@ -17,7 +17,7 @@ import (
 func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
-	server := &maintenanceServer{serviceBase{node: newNodeWithCapabilities(node)}}
+	server := &maintenanceServer{serviceBase{node: newServedNode(node)}}
 	ask := func(action pb.AlarmRequest_AlarmAction, member uint64, alarm pb.AlarmType) (
 		[]*pb.AlarmMember, error) {
 		out, err := server.Alarm(t.Context(), &pb.AlarmRequest{
@@ -126,7 +126,7 @@ func TestPhysicalCompactionAndClearingAnAlarmWaitUntilSpaceIsFreed(t *testing.T)
 			&pb.CompactionRequest{Revision: deleted.Header.Revision, Physical: physical})
 		require.NoError(t, err)
 		sweeping := func() bool {
-			store, _, err := n.(nodeAdapter).State()
+			store, _, err := n.State()
 			require.NoError(t, err)
 			return store.Sweeping()
 		}

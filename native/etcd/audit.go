@@ -27,11 +27,9 @@ func (b serviceBase) authorizedSender(ctx context.Context) base.Sender {
 	return b.senderOf(ctx, caller.User)
 }
 
-// actor returns the client of a call. Only a node of this module has a log for its actions.
+// actor returns the client of a call.
 func (b serviceBase) actor(ctx context.Context) (a notice.Actor) {
-	if n := b.node.synodNode; n != nil {
-		a.Logger = base.LoadOf(n.Node).Config.Logger
-	}
+	a.Logger = b.node.logger()
 	s := b.authorizedSender(ctx)
 	a.User = cmp.Or(s.User, s.Certificate)
 	if s.Address != nil {
@@ -57,9 +55,6 @@ type failedLogins struct {
 // record logs a failed login as u, which is nil if the user does not exist. An unknown name is not
 // logged, because it may be a password that was typed in the wrong place.
 func (f *failedLogins) record(client notice.Actor, u *kv.User) {
-	if client.Logger == nil {
-		return
-	}
 	count := f.add(client.Logger)
 	switch {
 	case count > maxLoggedFailures:

@@ -10,12 +10,11 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// authServer serves the Auth service. If the Node does not implement [Authority], the server
-// behaves like an etcd without users and roles, and refuses to create any.
+// authServer serves the Auth service.
 type authServer struct{ serviceBase }
 
 func (s *authServer) currentHeader() *pb.ResponseHeader {
-	return s.responseHeader(s.node.briefStatus().Revision)
+	return s.responseHeader(s.node.Status().Revision)
 }
 
 // readAccounts returns the users and roles, including every acknowledged change. The caller must be
@@ -24,7 +23,7 @@ func (s *authServer) readAccounts(ctx context.Context, own func(*kv.User) bool) 
 	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	a := s.usersAndRoles()
+	a := s.node.Auth()
 	_, err := s.authorize(ctx, func(a *kv.Auth, c kv.Caller) kv.Code {
 		if u := a.User(c.User); own != nil && u != nil && own(u) {
 			return kv.OK
@@ -48,8 +47,6 @@ func (s *authServer) changeAccounts(ctx context.Context, c kv.AuthChange) (
 		return nil, storeCodeToGRPC(code)
 	case next == a:
 		return s.currentHeader(), nil
-	case s.logins == nil:
-		return nil, errAuthUnsupported
 	}
 	response, err := s.executeAsCaller(ctx, &kv.Request{Op: kv.OpAuth, Auth: &c}, false)
 	if err != nil {
@@ -63,7 +60,7 @@ func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	all := s.usersAndRoles().Accounts()
+	all := s.node.Auth().Accounts()
 	return &pb.AuthStatusResponse{
 		Header:       s.currentHeader(),
 		Enabled:      all.Enabled,

@@ -18,7 +18,7 @@ func TestClientWithAPasswordWorksWhileAuthIsDisabled(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestNodeWithoutAuthSupportHasNoUsersOrRoles(t *testing.T) {
+func TestNewStoreHasNoUsersOrRoles(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	ctx := t.Context()
 	status, err := client.AuthStatus(ctx)
@@ -36,6 +36,4 @@ func TestNodeWithoutAuthSupportHasNoUsersOrRoles(t *testing.T) {
 	require.ErrorIs(t, err, rpctypes.ErrUserNotFound)
 	_, err = client.RoleGet(ctx, "reader")
 	require.ErrorIs(t, err, rpctypes.ErrRoleNotFound)
-	_, err = client.RoleAdd(ctx, "reader")
-	require.ErrorContains(t, err, "etcd.Authority")
 }

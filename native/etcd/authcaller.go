@@ -15,29 +15,10 @@ import (
 	"github.com/synodlab/synod/native/internal/notice"
 )
 
-// Authority is the additional interface that a [Node] must implement for the server to support
-// users and roles. The nodes of package node implement it.
-type Authority interface {
-	// Auth returns the replica's users, roles and tokens. The result is at least as recent as any
-	// response that the replica has given. Every request calls Auth, so it must be cheap.
-	Auth() *kv.Auth
-	// Permits checks a request against the users and roles that Auth returns, like
-	// kv.Store.Permits.
-	Permits(r *kv.Request) kv.Code
-}
-
 var (
 	anonymousCaller kv.Caller
 	trustedCaller   = kv.Caller{Trusted: true}
 )
-
-// usersAndRoles returns this node's users and roles, or nil if the node does not support them.
-func (b serviceBase) usersAndRoles() *kv.Auth {
-	if b.logins == nil {
-		return nil
-	}
-	return b.logins.authProvider.Auth()
-}
 
 // callerContextKey is the key under which a context holds a kv.Caller.
 type callerContextKey struct{}
@@ -110,7 +91,7 @@ type readBarrierFunc func(serviceBase, context.Context) error
 func (b serviceBase) authorizeCall(ctx context.Context, header func(string) string,
 	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp readBarrierFunc) (kv.Caller, error) {
 	for caughtUp := false; ; caughtUp = true {
-		a := b.usersAndRoles()
+		a := b.node.Auth()
 		c, code := b.identifyCaller(ctx, a, header)
 		if code == kv.OK && rule != nil && a.Enabled() {
 			code = rule(a, c)
@@ -120,7 +101,7 @@ func (b serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 		}
 		// If no leader is known, refuse without trying to catch up. The exception is an unknown
 		// token: waiting for an election is better then, because some clients cannot log in again.
-		if caughtUp || (code != kv.InvalidToken && b.node.briefStatus().LeaderID == 0) {
+		if caughtUp || (code != kv.InvalidToken && b.node.Status().LeaderID == 0) {
 			return anonymousCaller, storeCodeToGRPC(code)
 		}
 		// At a node that a rival has stopped, an operator must learn that a login is missing.
@@ -137,7 +118,7 @@ func (b serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 func (b serviceBase) checkPermission(ctx context.Context, r *kv.Request) error {
 	_, err := b.authorize(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
 		r.Caller = c
-		return b.logins.authProvider.Permits(r)
+		return b.node.Permits(r)
 	})
 	return err
 }
@@ -149,7 +130,7 @@ func watchAsReadRequest(key, end []byte) *kv.Request {
 }
 
 func (b serviceBase) authorizeKeepAlive(ctx context.Context, id int64) error {
-	if !b.usersAndRoles().Enabled() {
+	if !b.node.Auth().Enabled() {
 		return nil
 	}
 	return b.checkPermission(ctx,
@@ -163,7 +144,7 @@ func (b serviceBase) authenticate(ctx context.Context, header func(string) strin
 	local bool, catchUp readBarrierFunc) (err error) {
 	// The store checks the user of a command, but not the token. The token may have been revoked
 	// while this node was down, so catch up before checking it here.
-	if !local && b.usersAndRoles().Enabled() && !b.hasCaughtUpOnce() {
+	if !local && b.node.Auth().Enabled() && !b.node.CaughtUp() {
 		if err := catchUp(b, ctx); err != nil {
 			return err
 		}
@@ -192,7 +173,7 @@ func (b serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 // that authentication is enabled. Such a command names no caller, and should be retried. named says
 // whether the command named one.
 func (b serviceBase) authJustEnabled(named bool, err error) bool {
-	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && b.usersAndRoles().Enabled()
+	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && b.node.Auth().Enabled()
 }
 
 // retryInBlockingHandler retries a fast-path call through the regular, blocking path.

@@ -94,16 +94,6 @@ type slowAuthNode struct {
 	inFlight, mostInFlight int
 }
 
-// Auth implements Authority.
-func (n *slowAuthNode) Auth() *kv.Auth {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.store.Auth()
-}
-
-// Permits implements Authority.
-func (n *slowAuthNode) Permits(*kv.Request) kv.Code { return kv.OK }
-
 // Do implements Node.
 func (n *slowAuthNode) Do(ctx context.Context, command []byte) ([]byte, error) {
 	count := func(change int) {

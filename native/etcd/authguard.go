@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -116,8 +115,6 @@ func (b serviceBase) checkAccess(ctx context.Context, method string,
 	switch {
 	case rule == allowAnyone || rule == authorizePerCommand:
 		return ctx, nil
-	case b.logins == nil:
-		return ctx, b.refuseIfAuthEnabled(ctx)
 	case rule == allowAnyUser && b.logins.publicMembersAndAlarms &&
 		(method == "/etcdserverpb.Cluster/MemberList" ||
 			method == "/etcdserverpb.Maintenance/Alarm"):
@@ -138,10 +135,10 @@ func (b serviceBase) checkAccess(ctx context.Context, method string,
 		}
 	// Synod's own gRPC methods expose data that has passed through the node. Refuse them until the
 	// node is ready, because it does not know before then whether authentication is enabled.
-	case strings.HasPrefix(method, "/synod.") && b.node.briefStatus().NotReady && !b.hasDiverged():
+	case strings.HasPrefix(method, "/synod.") && b.node.Status().NotReady && !b.hasDiverged():
 		return ctx, nodeErrorToGRPC(ErrNotReady)
 	// Users may have been added while the node was down.
-	case b.usersAndRoles() != nil || !b.hasCaughtUpOnce():
+	case b.node.Auth() != nil || !b.node.CaughtUp():
 		b.bestEffortReadBarrier(ctx)
 	}
 
@@ -163,23 +160,10 @@ func makeCatchUpErrorRetryable(err error) error {
 	return err
 }
 
-var errAuthUnsupported = unsupportedError("users and roles here",
-	"its Node does not implement etcd.Authority")
-
-// refuseIfAuthEnabled returns an error if the store has authentication enabled. Otherwise a client
-// could bypass authentication by connecting to a server that cannot identify callers.
-func (b serviceBase) refuseIfAuthEnabled(ctx context.Context) error {
-	_, err := b.executeRequest(ctx, noopReadRequest(anonymousCaller), true)
-	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
-		return errAuthUnsupported
-	}
-	return nil
-}
-
 // hasDiverged reports whether this node's store has diverged from the others. Such a node follows
 // the log but serves no reads.
 func (b serviceBase) hasDiverged() bool {
-	s := b.node.briefStatus()
+	s := b.node.Status()
 	return s.Astray>>s.MemberID&1 != 0
 }
 
@@ -195,7 +179,7 @@ func (b serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duratio
 
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
 	for !b.hasDiverged() {
-		caughtUp := b.hasCaughtUpOnce()
+		caughtUp := b.node.CaughtUp()
 		err := b.readBarrier(bounded)
 
 		// A node that a rival has stopped is its cluster's only voter, so it knows all users. It
@@ -220,7 +204,7 @@ func (b serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duratio
 // bestEffortReadBarrier tries to apply all acknowledged writes, and ignores failure. It is for
 // calls that must also work without a leader.
 func (b serviceBase) bestEffortReadBarrier(ctx context.Context) {
-	if b.node.briefStatus().LeaderID != 0 {
+	if b.node.Status().LeaderID != 0 {
 		ctx, cancel := context.WithTimeout(ctx, b.node.scaleByElectionTimeout(time.Second))
 		defer cancel()
 		_ = b.readBarrier(ctx) // on failure, use the state that this node has
@@ -246,35 +230,4 @@ func (b serviceBase) checkStreamAccess(server any, s grpc.ServerStream, info *gr
 		return err
 	}
 	return next(server, streamWithContext{s, ctx})
-}
-
-// accessCheckingRegistrar is a grpc.ServiceRegistrar that adds the access check to each method. It
-// is for servers whose interceptors this package does not control.
-type accessCheckingRegistrar struct {
-	serviceBase
-	server grpc.ServiceRegistrar
-}
-
-// RegisterService implements grpc.ServiceRegistrar.
-func (r accessCheckingRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
-	d := *desc
-	d.Methods = slices.Clone(d.Methods)
-	d.Streams = slices.Clone(d.Streams)
-	for i, m := range d.Methods {
-		d.Methods[i].Handler = func(service any, ctx context.Context, decode func(any) error,
-			theirs grpc.UnaryServerInterceptor) (any, error) {
-			all := []grpc.UnaryServerInterceptor{theirs, r.checkUnaryAccess}
-			if theirs == nil {
-				all = all[1:]
-			}
-			return m.Handler(service, ctx, decode, chainUnaryInterceptors(all))
-		}
-	}
-	for i, m := range d.Streams {
-		info := &grpc.StreamServerInfo{FullMethod: "/" + d.ServiceName + "/" + m.StreamName}
-		d.Streams[i].Handler = func(service any, s grpc.ServerStream) error {
-			return r.checkStreamAccess(service, s, info, m.Handler)
-		}
-	}
-	r.server.RegisterService(&d, service)
 }

@@ -135,10 +135,9 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 		"Proclaim":        &v3electionpb.ProclaimRequest{Leader: leader},
 		"Resign":          &v3electionpb.ResignRequest{Leader: leader},
 	}
-	frontend, own := NewFrontend(u.node), grpc.NewServer()
-	Register(own, u.node)
+	frontend := NewFrontend(u.node)
 	stale := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer none")
-	for _, server := range []grpcServer{frontend, NewServer(u.node), own} {
+	for _, server := range []grpcServer{frontend, NewServer(u.node)} {
 		conn := dialServer(t, server)
 		for method := range frontend.methods {
 			name := method[strings.LastIndex(method, "/")+1:]
@@ -160,8 +159,6 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 			}
 		}
 	}
-	_, err = serve(t, struct{ Node }{u.node}).MemberRemove(t.Context(), 1)
-	require.ErrorContains(t, err, "etcd.Authority")
 }
 
 func TestWebSocketAndJSONAPIsCheckCredentials(t *testing.T) {
@@ -197,7 +194,7 @@ func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "token", "old")
 	u := &authFixture{serve(t, n), t, n}
 	level := func() uint16 {
-		store, _, err := n.(storeCopier).State()
+		store, _, err := n.State()
 		require.NoError(t, err)
 		return store.Level()
 	}
@@ -252,10 +249,10 @@ func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	// A renewal also deletes the tokens that have expired by this clock. It must therefore finish
 	// before root logs in below, at a server that has the real time.
 	for _, minute := range []int64{4, 8} {
-		before := e.usersAndRoles()
+		before := e.node.Auth()
 		minutes.Store(minute)
 		u.ok(e.authorize(used, nil))
-		require.Eventually(t, func() bool { return e.usersAndRoles() != before && !isRenewing(e) },
+		require.Eventually(t, func() bool { return e.node.Auth() != before && !isRenewing(e) },
 			time.Minute, time.Millisecond)
 	}
 	u.ok(e.authorize(stream, nil))
@@ -275,7 +272,7 @@ func isRenewing(e serviceBase) bool {
 
 // staleAuthNode is a node that reports an outdated set of users for a given number of calls.
 type staleAuthNode struct {
-	Authority
+	Node
 	staleAuth      *kv.Auth
 	staleCallsLeft atomic.Int64
 }
@@ -284,26 +281,25 @@ func (l *staleAuthNode) Auth() *kv.Auth {
 	if l.staleCallsLeft.Add(-1) >= 0 {
 		return l.staleAuth
 	}
-	return l.Authority.Auth()
+	return l.Node.Auth()
 }
 
 func TestLaggingNodeStillMakesCorrectAuthDecisions(t *testing.T) {
 	t.Parallel()
 	u := newAuthFixture(t)
 	put := func(ctx context.Context, old *kv.Auth, times int64) error {
-		f := NewFrontend(u.node)
-		node := &staleAuthNode{Authority: u.node.(Authority), staleAuth: old}
+		node := &staleAuthNode{Node: u.node, staleAuth: old}
+		f := NewFrontend(node)
 		node.staleCallsLeft.Store(times)
-		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.authProvider = node
 		_, err := pb.NewKVClient(dialServer(t, f)).Put(ctx, &pb.PutRequest{Key: []byte("ann")})
 		return err
 	}
-	before := u.node.(Authority).Auth()
+	before := u.node.Auth()
 	ann := u.loginAs("ann")
 	require.NoError(t, put(ann, before, 2), "it has not heard of the token")
 	require.NoError(t, put(ann, nil, 1), "nor of any user")
 	require.ErrorIs(t, put(t.Context(), nil, 99), rpctypes.ErrGRPCUserEmpty)
-	before = u.node.(Authority).Auth()
+	before = u.node.Auth()
 	u.ok(u.UserRevokeRole(u.loginAs("root"), "ann", "ann"))
 	require.ErrorIs(t, put(ann, before, 99), rpctypes.ErrGRPCPermissionDenied)
 }

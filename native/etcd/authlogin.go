@@ -48,7 +48,6 @@ type Logins struct {
 // themselves are in the store, with expiry times in Unix milliseconds, so every node knows them,
 // even after a restart.
 type loginManager struct {
-	authProvider           Authority
 	tokenTTL               time.Duration
 	bcryptCost             int
 	publicMembersAndAlarms bool
@@ -62,17 +61,14 @@ type loginManager struct {
 }
 
 func newServiceBase(node Node, o Logins) serviceBase {
-	e := serviceBase{node: newNodeWithCapabilities(node)}
-	if a := e.node.authProvider; a != nil {
-		e.logins = &loginManager{
-			authProvider:           a,
-			tokenTTL:               cmp.Or(o.TokenTTL, 5*time.Minute),
-			now:                    time.Now,
-			publicMembersAndAlarms: o.OpenLists,
-			bcryptCost:             min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
-			passwords:              newPasswordChecker(),
-			tokenCommands:          newTurnQueue(maxTokenCommands),
-		}
+	e := serviceBase{node: newServedNode(node)}
+	e.logins = &loginManager{
+		tokenTTL:               cmp.Or(o.TokenTTL, 5*time.Minute),
+		now:                    time.Now,
+		publicMembersAndAlarms: o.OpenLists,
+		bcryptCost:             min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
+		passwords:              newPasswordChecker(),
+		tokenCommands:          newTurnQueue(maxTokenCommands),
 	}
 	e.responses = newResponseLimits(e.node, e.reportRefusal)
 	return e
@@ -89,7 +85,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		return nil, err
 	}
 
-	a := s.usersAndRoles()
+	a := s.node.Auth()
 	u := a.User(r.Name)
 	switch {
 	case !a.Enabled():
@@ -119,9 +115,6 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 // passwordHash returns the bcrypt hash to store for a password. If the client sent a precomputed
 // hash instead, passwordHash validates and returns that.
 func (b serviceBase) passwordHash(password, hashed string) ([]byte, error) {
-	if b.logins == nil {
-		return nil, errAuthUnsupported
-	}
 	if password != "" || hashed == "" {
 		return bcrypt.GenerateFromPassword([]byte(password), b.logins.bcryptCost)
 	}

@@ -87,7 +87,7 @@ func (b serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (st
 	ttl := l.tokenTTL.Milliseconds()
 	if issued := l.issued.to(owner); issued.count >= maxNewTokensPerUser {
 		// The client may count on a full TTL.
-		if t, _ := l.findToken(b.usersAndRoles(), issued.latest); t != nil && t.Expires >= now+ttl {
+		if t, _ := l.findToken(b.node.Auth(), issued.latest); t != nil && t.Expires >= now+ttl {
 			return issued.latest, nil
 		}
 	}

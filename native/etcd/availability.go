@@ -3,11 +3,9 @@ package etcd
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -19,50 +17,6 @@ const (
 	unavailableAfter = 1500 * time.Millisecond
 )
 
-// monitoredNode is a Node whose server turns clients away while its linearizable reads fail.
-type monitoredNode interface {
-	impaired() bool      // something other than load would explain a read that gets no answer
-	refusesWrites() bool // it is a follower that cannot write its log
-	conditions() health.Set
-	// nextUpdate returns a channel that is closed when impaired may have changed, or nil if the
-	// caller has to poll.
-	nextUpdate() <-chan struct{}
-	logger() *slog.Logger
-	Done() <-chan struct{}
-}
-
-func (n nodeAdapter) logger() *slog.Logger { return base.LoadOf(n.Node).Config.Logger }
-
-func (n nodeAdapter) health() base.Health { return base.LoadOf(n.Node).Health }
-
-func (n nodeAdapter) conditions() health.Set { return n.health().Conditions() }
-
-func (n nodeAdapter) nextUpdate() <-chan struct{} {
-	if time.Since(n.Node.Status().Updated) > probeInterval {
-		return nil // an event loop that is stuck cannot announce it
-	}
-	return n.health().NextUpdate()
-}
-
-func (n nodeAdapter) impaired() bool {
-	return n.conditions().Fails(health.Unimpaired) || n.refusesWrites()
-}
-
-func (n nodeAdapter) refusesWrites() bool {
-	s := n.Node.Status()
-	return n.conditions().Fails(health.Writes) && s.Leader != s.Node
-}
-
-// strandedReporter is a Node that knows whether it has fallen behind while it cannot write its log.
-type strandedReporter interface {
-	stranded() bool
-}
-
-func (n nodeAdapter) stranded() bool {
-	s := n.Node.Status()
-	return s.Full && s.Behind
-}
-
 // A period is a time during which a node is either available or unavailable throughout.
 type period struct {
 	unavailable bool
@@ -71,29 +25,26 @@ type period struct {
 	returning   returningCalls
 }
 
-func (nc *nodeWithCapabilities) unavailable() bool { return nc.period.Load().unavailable }
+func (n *servedNode) unavailable() bool { return n.period.Load().unavailable }
 
-func (nc *nodeWithCapabilities) beginPeriod(unavailable bool) {
+func (n *servedNode) beginPeriod(unavailable bool) {
 	next := &period{unavailable: unavailable, began: time.Now(), ended: make(chan struct{})}
-	if last := nc.period.Swap(next); last != nil {
+	if last := n.period.Swap(next); last != nil {
 		close(last.ended)
 	}
 }
 
-// monitorAvailability keeps nc.period up to date until ctx is done or the node stops.
-func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node monitoredNode) {
-	if nc.synodNode != nil {
-		remove := nc.synodNode.health().AddConditions(func(set *health.Set) {
-			// The other conditions name the cause, so this one is for an unexplained failure.
-			set.AddIf(nc.unavailable() && !set.Fails(health.Reads|health.CaughtUp),
-				health.ReadsFail)
-		})
-		defer remove()
-	}
+// monitorAvailability keeps n.period up to date until ctx is done or the node stops.
+func (n *servedNode) monitorAvailability(ctx context.Context) {
+	remove := n.addConditions(func(set *health.Set) {
+		// The other conditions name the cause, so this one is for an unexplained failure.
+		set.AddIf(n.unavailable() && !set.Fails(health.Reads|health.CaughtUp), health.ReadsFail)
+	})
+	defer remove()
 
 	tick := time.NewTimer(monitorTick)
 	defer tick.Stop()
-	scale := nc.scaleByElectionTimeout
+	scale := n.scaleByElectionTimeout
 	result := make(chan error, 1)
 	reading := false
 
@@ -104,9 +55,9 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 
 	for lastCheck := time.Now(); ; {
 		wait := monitorTick
-		updated := node.nextUpdate()
+		updated := n.nextUpdate()
 		// A healthy node needs no attention until its next read, unless its conditions change.
-		if updated != nil && !reading && impaired <= 0 && !node.impaired() {
+		if updated != nil && !reading && impaired <= 0 && !n.impaired() {
 			wait = max(probeInterval-elapsed, monitorTick)
 		} else {
 			updated = nil
@@ -116,18 +67,18 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		select {
 		case <-ctx.Done():
 			return
-		case <-node.Done():
+		case <-n.Done():
 			return
 		case err := <-result:
-			answered := err == nil || (errors.Is(err, ErrBusy) && !node.impaired())
+			answered := err == nil || (errors.Is(err, ErrBusy) && !n.impaired())
 			reading = false
 			// A node without a working disk can still read, but only its peers can serve writes.
-			if answered && !node.refusesWrites() {
+			if answered && !n.refusesWrites() {
 				elapsed = 0
 				impaired = 0
-				if nc.unavailable() {
-					nc.beginPeriod(false)
-					node.logger().Info("this node serves all clients again")
+				if n.unavailable() {
+					n.beginPeriod(false)
+					n.logger().Info("this node serves all clients again")
 				}
 			}
 			continue
@@ -137,9 +88,9 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 
 		elapsed += min(wait, time.Since(lastCheck))
 		lastCheck = time.Now()
-		if node.impaired() {
+		if n.impaired() {
 			impaired += monitorTick
-		} else if s := nc.briefStatus(); s.LeaderID == s.MemberID && !nc.unavailable() {
+		} else if s := n.Status(); s.LeaderID == s.MemberID && !n.unavailable() {
 			// The others depend on the leader, so none of them is better.
 			elapsed = 0
 			impaired = 0
@@ -148,15 +99,15 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		if !reading && (impaired > 0 || elapsed >= probeInterval) {
 			reading = true
 			go func() {
-				_, err := nc.Read(ctx, kv.AppendRequest(nil, noopReadRequest(trustedCaller)))
+				_, err := n.Read(ctx, kv.AppendRequest(nil, noopReadRequest(trustedCaller)))
 				result <- err
 			}()
 		}
 
-		if !nc.unavailable() && (impaired >= scale(unavailableAfter) ||
+		if !n.unavailable() && (impaired >= scale(unavailableAfter) ||
 			elapsed >= probeInterval+scale(requestTimeout)) {
-			nc.beginPeriod(true)
-			node.logger().Info("this node sends clients to other nodes",
+			n.beginPeriod(true)
+			n.logger().Info("this node sends clients to other nodes",
 				"because", "its linearizable reads fail, or it cannot write its log")
 		}
 	}

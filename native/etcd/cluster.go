@@ -32,13 +32,7 @@ func (s *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 // number with which the new node must be started.
 func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	*pb.MemberAddResponse, error) {
-	p := s.node.memberAnnouncer
-	if p == nil {
-		return nil,
-			unsupportedError("Cluster.MemberAdd",
-				"start the node with `synod serve --join`, then make it a voter with `synod member add`")
-	}
-	m, err := p.announceMember(ctx, r.PeerURLs, r.IsLearner)
+	m, err := s.node.announceMember(ctx, r.PeerURLs, r.IsLearner)
 	if s.recordMemberChange(ctx, "member-add", m.ID, err) != nil {
 		return nil, err
 	}
@@ -64,13 +58,7 @@ func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 // MemberUpdate announces the peer URLs at which a member will be restarted.
 func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (
 	*pb.MemberUpdateResponse, error) {
-	p := s.node.memberAnnouncer
-	if p == nil {
-		return nil,
-			unsupportedError("Cluster.MemberUpdate",
-				"a member advertises its own address: restart it with the new address in `synod serve --peers`")
-	}
-	err := p.announcePeerURLs(ctx, r.ID, r.PeerURLs)
+	err := s.node.announcePeerURLs(ctx, r.ID, r.PeerURLs)
 	if s.recordMemberChange(ctx, "member-update", r.ID, err) != nil {
 		return nil, err
 	}
@@ -101,12 +89,8 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 // members returns the voters of the newest configuration that this member knows, the learners, and
 // the members that were added but have not started.
 func (s *clusterServer) members() (out []*pb.Member) {
-	all := s.node.Status().Members
-	if p := s.node.memberAnnouncer; p != nil {
-		all = p.members()
-	}
-	for i := range all {
-		out = append(out, all[i].toProto())
+	for _, m := range s.node.members() {
+		out = append(out, m.toProto())
 	}
 	return out
 }

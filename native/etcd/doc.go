@@ -7,12 +7,12 @@
 //
 //	KV           Range, RangeStream, Put, DeleteRange, Txn, Compact
 //	Lease        LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive, LeaseLeases
-//	Watch        all methods, if the Node is a [Follower]
+//	Watch        all methods
 //	Lock         etcd's package concurrency, on top of the three services above
 //	Election     likewise
 //	Maintenance  Status, Alarm, Defragment, Hash, HashKV, MoveLeader, Snapshot
 //	Cluster      MemberList, MemberAdd, MemberUpdate, MemberPromote, MemberRemove
-//	Auth         all methods, if the Node is an [Authority]
+//	Auth         all methods
 //	health       Check and Watch of the gRPC health protocol
 //
 // All other methods return Unimplemented, and name an alternative where one exists.
@@ -33,18 +33,18 @@
 // is not marked serializable is confirmed by the leader before it is answered, so it is
 // linearizable at any endpoint.
 //
-// If the Node provides copies of its store, as the result of [FromNode] does, long ranges are
-// answered from such a copy, and large values are sent directly from the store's memory. The
-// additional memory for responses is counted for each connection, and reads wait for their share of
-// it and of the processors (see responses.go). A response that could never fit is refused.
+// Long ranges are answered from a copy of the store, and large values are sent directly from the
+// store's memory. The additional memory for responses is counted for each connection, and reads
+// wait for their share of it and of the processors (see responses.go). A response that could never
+// fit is refused.
 //
 // A long read waits only for reads of a similar length, and one connection never holds all their
 // turns. A server from [NewServer] cannot close a connection, so many paused clients can delay its
 // larger responses.
 //
-// Leases are served if the Node is also a [Lessor]. A lease's remaining time is measured with the
-// clock of the node that receives the request. A periodic renewal waits briefly for other renewals
-// from any client, so that one command can renew them all.
+// A lease's remaining time is measured with the clock of the node that receives the request. A
+// periodic renewal waits briefly for other renewals from any client, so that one command can renew
+// them all.
 //
 // These renewals never wait:
 //
@@ -88,9 +88,9 @@
 //
 // # Nodes that cannot serve
 //
-// A server checks the result of [FromNode] with a linearizable read, once a second unless it leads.
-// While that read fails, the node is unavailable (see availability.go). Unless [RedirectClients]
-// turns this off, the server then treats its clients as follows (see redirect.go):
+// A server checks its node with a linearizable read, once a second unless the node leads. While
+// that read fails, the node is unavailable (see availability.go). Unless [RedirectClients] turns
+// this off, the server then treats its clients as follows (see redirect.go):
 //
 //   - A call or stream that requires a leader fails with "no leader", whatever its client.
 //   - Any other call or watch of etcd's Go client gets an error after which that client tries its
@@ -168,7 +168,7 @@
 // # Source files
 //
 //   - Servers and their options: server.go, frontend.go, services.go, limits.go
-//   - The interface to the node: node.go, nodeadapter.go, backend.go, sender.go
+//   - The interface to the node: node.go, nodeadapter.go, servednode.go, sender.go
 //   - Keys and transactions: kv.go, fastpath.go, range.go, rangestream.go, txnsize.go
 //   - Messages and errors: codec.go, decode.go, encode.go, convert.go, buffers.go, reuse.go,
 //     refusal.go

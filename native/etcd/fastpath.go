@@ -30,25 +30,19 @@ type unaryCall interface {
 type kvFastPath struct {
 	flushStartedCalls func() // must be called after a batch of calls has been started
 
-	// methods is keyed by method path. It is empty unless the Node comes from FromNode.
-	methods map[string]*kvFastPathHandler
+	methods map[string]*kvFastPathHandler // by method path
 }
 
 // kvFastPathHandler submits the calls of one gRPC method on the fast path, without a goroutine per
 // call.
 type kvFastPathHandler struct {
 	serviceBase
-	synodNode nodeAdapter
-	op        kv.Op
-	metrics   *methodMetrics
+	op      kv.Op
+	metrics *methodMetrics
 }
 
 func newKVFastPath(e serviceBase, counts *callMetrics) kvFastPath {
-	r := e.node.synodNode
-	if r == nil {
-		return kvFastPath{flushStartedCalls: func() {}}
-	}
-	s := kvFastPath{flushStartedCalls: r.Work, methods: map[string]*kvFastPathHandler{}}
+	s := kvFastPath{flushStartedCalls: e.node.Work, methods: map[string]*kvFastPathHandler{}}
 	for name, op := range map[string]kv.Op{
 		"Range":       kv.OpRange,
 		"Put":         kv.OpPut,
@@ -56,7 +50,7 @@ func newKVFastPath(e serviceBase, counts *callMetrics) kvFastPath {
 		"Txn":         kv.OpTxn,
 	} {
 		path := "/etcdserverpb.KV/" + name
-		s.methods[path] = &kvFastPathHandler{e, *r, op, counts.forMethod("unary", path)}
+		s.methods[path] = &kvFastPathHandler{e, op, counts.forMethod("unary", path)}
 	}
 	return s
 }
@@ -86,7 +80,7 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	w.startedAt = time.Now()
 
 	local, ok := w.decode(message, &r)
-	mayBeHeld := !local && !h.hasCaughtUpOnce() // see holdUnary
+	mayBeHeld := !local && !h.node.CaughtUp() // see holdUnary
 	if !ok || mayBeHeld || lacksRequiredLeader(h.node, c.Header) ||
 		(h.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
 		h.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
@@ -110,9 +104,9 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	case local:
 		w.Answer(nil, nil)
 	case h.op == kv.OpRange:
-		ok = h.synodNode.Confirm(w)
+		ok = h.node.Confirm(w)
 	default:
-		ok = h.synodNode.Start(command, w)
+		ok = h.node.Start(command, w)
 	}
 
 	if ok {
@@ -187,7 +181,7 @@ func (c *kvFastPathCall) finish(answer []byte, err error) {
 
 // serveRead answers a single-key read from the store's current state.
 func (c *kvFastPathCall) serveRead() {
-	if response, ok := c.synodNode.TryQuery(c.command); ok {
+	if response, ok := c.node.TryQuery(c.command); ok {
 		c.replyToRead(response)
 		return
 	}
@@ -195,7 +189,7 @@ func (c *kvFastPathCall) serveRead() {
 	// need this one.
 	c.hasOwnGoroutine = true
 	go func() {
-		response, err := c.synodNode.Query(c.command)
+		response, err := c.node.Query(c.command)
 		if err != nil {
 			c.finish(nil, err)
 		} else {
@@ -243,7 +237,7 @@ func (c *kvFastPathCall) reply(message any, err error) {
 
 // toProto converts a response to etcd's message, which is valid until Flush.
 func (c *kvFastPathCall) toProto(r *kv.Response) any {
-	status := c.node.briefStatus()
+	status := c.node.Status()
 	return c.messages.toProto(r, headerFromStatus(&status, r.Revision))
 }
 

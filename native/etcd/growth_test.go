@@ -62,7 +62,7 @@ func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
 	watched := bytesPerPut(t, n, func() {})
 
 	read := bytesPerPut(t, n, func() {
-		_, err := newNodeWithCapabilities(n).query(watchAsReadRequest([]byte("a"), []byte("z")))
+		_, err := newServedNode(n).query(watchAsReadRequest([]byte("a"), []byte("z")))
 		require.NoError(t, err)
 	})
 	t.Logf("%d bytes alone, %d with idle watches, %d with a read", alone, watched, read)
@@ -104,7 +104,7 @@ func BenchmarkGrowthOfWatchers(b *testing.B) {
 }
 
 func benchmarkWatchers(b *testing.B, kind string, n int) {
-	h := newWatchHub(func() {})
+	h := newWatchHub(newMemoryNode(), func() {})
 	h.dispatchFromStore(kv.New(kv.Limits{}))
 	request := func(i int) *pb.WatchCreateRequest {
 		r := &pb.WatchCreateRequest{WatchId: 1, Key: fmt.Appendf(nil, "/%06d/", i)}

@@ -49,18 +49,10 @@ func (s *healthServer) Check(_ context.Context, r *healthpb.HealthCheckRequest) 
 }
 
 func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatus {
-	if s.node.failsHealthCheck() || s.node.unavailable() {
+	if s.node.conditions().Fails(health.GRPC) || s.node.unavailable() {
 		return healthpb.HealthCheckResponse_NOT_SERVING
 	}
 	return healthpb.HealthCheckResponse_SERVING
-}
-
-func (nc *nodeWithCapabilities) failsHealthCheck() bool {
-	if nc.synodNode != nil {
-		return nc.synodNode.health().Conditions().Fails(health.GRPC)
-	}
-	s := nc.Status() // another implementation of Node has no conditions
-	return s.LeaderID == 0 || s.Learner || s.NotReady
 }
 
 // Watch sends the member's health immediately, and again whenever it changes. gRPC clients that
@@ -68,10 +60,6 @@ func (nc *nodeWithCapabilities) failsHealthCheck() bool {
 // service name is not an error here.
 func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 	stream healthpb.Health_WatchServer) error {
-	var stopped <-chan struct{} // stays nil, and never fires, if the node has no Done method
-	if s.node.lessor != nil {
-		stopped = s.node.lessor.Done()
-	}
 	for reported := healthpb.HealthCheckResponse_UNKNOWN; ; {
 		now := healthpb.HealthCheckResponse_SERVICE_UNKNOWN
 		if r.Service == "" {
@@ -83,7 +71,7 @@ func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 			}
 			reported = now
 		}
-		err := s.changeFrom[reported].await(stream.Context(), stopped)
+		err := s.changeFrom[reported].await(stream.Context(), s.node.Done())
 		switch {
 		case stream.Context().Err() != nil:
 			return status.FromContextError(stream.Context().Err()).Err()

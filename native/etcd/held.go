@@ -76,8 +76,6 @@ const (
 	// grpcTransport is the server from NewServer. It leaves the response to the garbage collector
 	// if the connection breaks, or if an option has replaced the codec.
 	grpcTransport
-	// foreignTransport is a server that was passed to Register, and gets only etcd's own messages.
-	foreignTransport
 )
 
 // kvHandler is a handler that returns the memory of its response, unless it returns an error.
@@ -147,8 +145,7 @@ func (c *kvCall[In, Out]) finish(answer any, err error, transport transportKind)
 	defer c.mu.Unlock()
 	c.finished = true
 	// A Frontend counts a plain response itself, and does so more cheaply.
-	if err != nil || transport == foreignTransport ||
-		(transport == ownTransport && c.memory.size.isPlain()) {
+	if err != nil || (transport == ownTransport && c.memory.size.isPlain()) {
 		c.memory.Release()
 		return answer, err
 	}

@@ -41,8 +41,7 @@ func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, 
 // with too many operations, which the call reports once it has passed the interceptors.
 func (s *kvServer) decodeRequest(decode func(any) error, request any) (refusal, err error) {
 	txn, isTxn := request.(*pb.TxnRequest)
-	// The codec of a foreign server may accept only etcd's own messages.
-	if !isTxn || s.transport == foreignTransport {
+	if !isTxn {
 		return nil, decode(request)
 	}
 	limited := limitedTxn{Message: txn, limits: &s.limits}
@@ -53,7 +52,7 @@ func (s *kvServer) decodeRequest(decode func(any) error, request any) (refusal, 
 func (s *kvServer) serveRange(ctx context.Context, r *pb.RangeRequest) (
 	*pb.RangeResponse, responseMemory, error) {
 	request := rangeFromProto(r)
-	if s.node.storeCopier != nil && !r.CountOnly {
+	if !r.CountOnly {
 		return typed[pb.RangeResponse](s.read(ctx, &request, r.Serializable))
 	}
 	return typed[pb.RangeResponse](s.executeKVRequest(ctx, &request, r.Serializable))
@@ -80,7 +79,7 @@ func (s *kvServer) serveTxn(ctx context.Context, r *pb.TxnRequest) (
 	}
 	request := txnFromProto(r)
 	local := isSerializable(r)
-	if s.node.storeCopier != nil && request.ReadOnly() {
+	if request.ReadOnly() {
 		return typed[pb.TxnResponse](s.read(ctx, &request, local))
 	}
 	return typed[pb.TxnResponse](s.executeKVRequest(ctx, &request, local))
@@ -135,10 +134,7 @@ func (s *kvServer) Compact(ctx context.Context, r *pb.CompactionRequest) (
 
 // awaitCompaction waits until this member has freed the compacted history. It returns gRPC errors.
 func (b serviceBase) awaitCompaction(ctx context.Context) error {
-	if b.node.compactor == nil {
-		return nil
-	}
-	if err := b.node.compactor.AwaitCompaction(ctx); err != nil {
+	if err := b.node.AwaitCompaction(ctx); err != nil {
 		return callErrorToGRPC(err, ctx.Err(), true)
 	}
 	return nil

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/pipeline"
 )
 
@@ -181,15 +180,20 @@ func TestTxnWithoutOperationsIsLinearizableInTheGatewayAndThePipeline(t *testing
 
 func TestLinearizableReadFailsOnALeaderlessOrLaggingNode(t *testing.T) {
 	node := newMemoryNode()
-	client := serve(t, node)
+	client := serve(t, node, RedirectClients(false))
 	for fails, want := range map[error]error{
 		ErrNoLeader: rpctypes.ErrNoLeader, ErrBehind: rpctypes.ErrTimeout,
-		context.DeadlineExceeded: rpctypes.ErrNoLeader,
+		context.DeadlineExceeded: rpctypes.ErrTimeout,
 	} {
 		node.failWith(func(context.Context, []byte) error { return fails })
 		_, err := client.Get(t.Context(), "", clientv3.WithPrefix())
 		require.ErrorIs(t, err, want)
 	}
+
+	node.setLeader(0)
+	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
+	_, err := client.Get(t.Context(), "", clientv3.WithPrefix())
+	require.ErrorIs(t, err, rpctypes.ErrNoLeader)
 }
 
 func TestDeleteReportsTheRemovedKeys(t *testing.T) {
@@ -310,9 +314,6 @@ func TestInvalidRequestsReturnEtcdErrors(t *testing.T) {
 	} {
 		require.Equal(t, c.want, c.run(), name)
 	}
-	long := string(make([]byte, kv.MaxKeyBytes+1))
-	_, err := client.Txn(ctx).If(clientv3.Compare(clientv3.Value(long), "=", "")).Commit()
-	require.ErrorContains(t, err, "a key of 32769 bytes is too large: the limit is 32768")
 	require.EqualValues(t, 1, node.Status().Revision)
 	require.EqualValues(t, 2, node.commandCount(), "what can be judged here costs no slot")
 }
@@ -328,36 +329,12 @@ func TestLargestAllowedRequestSucceeds(t *testing.T) {
 }
 
 func TestUnsupportedMethodsReturnAnExplanation(t *testing.T) {
-	client := serve(t, newMemoryNode())
-	ctx := t.Context()
-	for want, run := range map[string]func() error{
-		"/etcdserverpb.Lease/LeaseGrant": func() error {
-			_, err := client.Grant(ctx, 5)
-			return err
-		},
-		"/etcdserverpb.Watch/Watch": func() error {
-			unfollowed := serve(t, struct{ Node }{newMemoryNode()})
-			first := <-unfollowed.Watch(ctx, "a")
-			return first.Err()
-		},
-		"users and roles here: its Node does not": func() error {
-			_, err := client.UserAdd(ctx, "ann", "secret")
-			return err
-		},
-		"Cluster.MemberAdd: start the node with": func() error {
-			_, err := client.MemberAdd(ctx, []string{"http://x:2380"})
-			return err
-		},
-		"Cluster.MemberUpdate: a member advertises its own address": func() error {
-			_, err := client.MemberUpdate(ctx, 5, []string{"http://x:2380"})
-			return err
-		},
-		"Maintenance.Snapshot": func() error {
-			_, err := client.SnapshotWithVersion(ctx)
-			return err
-		},
+	conn := serve(t, newMemoryNode()).ActiveConnection()
+	for method, want := range map[string]string{
+		"/etcdserverpb.Maintenance/Downgrade": "Maintenance.Downgrade: ",
+		"/etcdserverpb.KV/Unknown":            "/etcdserverpb.KV/Unknown",
 	} {
-		err := run()
+		err := conn.Invoke(t.Context(), method, new(pb.DowngradeRequest), new(pb.DowngradeResponse))
 		require.ErrorContains(t, err, "synod does not serve "+want)
 		require.Equal(t, codes.Unimplemented, status.Code(err), want)
 	}

@@ -7,8 +7,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-
-	"github.com/synodlab/synod/core/paxos"
 )
 
 const (
@@ -26,20 +24,17 @@ func requiresLeader(header func(string) string) bool {
 }
 
 // lacksRequiredLeader reports whether a call requires a leader, and none is known or expected soon.
-func lacksRequiredLeader(node *nodeWithCapabilities, header func(string) string) bool {
+func lacksRequiredLeader(node *servedNode, header func(string) string) bool {
 	if !requiresLeader(header) {
 		return false
 	}
 	// A hand-over must not fail any request, so the call then waits for the next leader.
-	if node.synodNode != nil {
-		s := node.synodNode.Node.Status()
-		return s.Leader == paxos.NoNode && !s.Electing
-	}
-	return node.Status().LeaderID == 0
+	s := node.Status()
+	return s.LeaderID == 0 && !s.Electing
 }
 
 // leaderUnaryInterceptor refuses requests that require a leader while none is known.
-func leaderUnaryInterceptor(node *nodeWithCapabilities) grpc.UnaryServerInterceptor {
+func leaderUnaryInterceptor(node *servedNode) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any,
 		error) {
 		if lacksRequiredLeader(node, metadataLookupFunc(ctx)) {
@@ -55,11 +50,11 @@ func leaderUnaryInterceptor(node *nodeWithCapabilities) grpc.UnaryServerIntercep
 // immediately to a member that has just started. If there is still no leader after that time, the
 // handler's context is canceled, and the client receives the error regardless of the handler's
 // result.
-func leaderStreamInterceptor(node *nodeWithCapabilities) grpc.StreamServerInterceptor {
+func leaderStreamInterceptor(node *servedNode) grpc.StreamServerInterceptor {
 	patience := node.scaleByElectionTimeout(maxLeaderlessTime)
 	leaderKnown := &sharedCheck{
 		interval: leaderCheckInterval / 10,
-		holds:    func() bool { return node.briefStatus().LeaderID != 0 },
+		holds:    func() bool { return node.Status().LeaderID != 0 },
 	}
 	leaderLost := &sharedCheck{
 		interval:    leaderCheckInterval,

@@ -61,12 +61,12 @@ func TestStreamThatRequiresALeaderWaitsBrieflyThenFailsWithoutOne(t *testing.T) 
 			return s.Context().Err()
 		}
 		node.setLeader(0)
-		err := leaderStreamInterceptor(newNodeWithCapabilities(node))(
+		err := leaderStreamInterceptor(newServedNode(node))(
 			nil, quietStream{ctx: ctx}, nil, serve)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader, err)
 		require.False(t, began)
 		time.AfterFunc(time.Second, func() { node.setLeader(1) })
-		err = leaderStreamInterceptor(newNodeWithCapabilities(node))(
+		err = leaderStreamInterceptor(newServedNode(node))(
 			nil, quietStream{ctx: ctx}, nil, serve)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader, err, "the leader was lost later")
 		require.True(t, began, "a leader was elected in time")

@@ -9,21 +9,6 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// Lessor is the additional interface that a [Node] must implement for the server to support leases.
-// A Lessor tracks time and expires leases. The result of [FromNode] implements it.
-type Lessor interface {
-	// KeepAlive renews leases and returns them in the order of ids. An unknown or expired lease has
-	// a TTL of 0. The errors are the same as for Node.Do.
-	KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error)
-	// LeaseTimeLeft returns the time until a lease expires, unless it is renewed. l must come from
-	// a response of the store.
-	LeaseTimeLeft(l kv.Lease) time.Duration
-	// MinLeaseTTL returns the minimum TTL, in seconds, with which a lease is granted.
-	MinLeaseTTL() int64
-	// Done is closed when the replica has stopped.
-	Done() <-chan struct{}
-}
-
 // leaseServer serves the Lease service.
 type leaseServer struct {
 	serviceBase
@@ -32,7 +17,7 @@ type leaseServer struct {
 
 func (s *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	*pb.LeaseGrantResponse, error) {
-	ttl := max(r.TTL, s.node.lessor.MinLeaseTTL())
+	ttl := max(r.TTL, s.node.MinLeaseTTL())
 	response, err := s.executeAsCaller(ctx, &kv.Request{
 		Op:    kv.OpLeaseGrant,
 		Lease: kv.Lease{ID: r.ID, TTL: ttl},
@@ -78,7 +63,7 @@ func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 		TTL:    -1,
 	}
 	if l := response.Leases[0]; l.TTL > 0 {
-		answer.TTL = int64(s.node.lessor.LeaseTimeLeft(l) / time.Second)
+		answer.TTL = int64(s.node.LeaseTimeLeft(l) / time.Second)
 		answer.GrantedTTL = l.TTL
 		answer.Keys = response.Keys
 	}

@@ -80,12 +80,7 @@ func TestLeaseResponsesMatchEtcd(t *testing.T) {
 
 func TestExceedingTheLeaseLimitReturnsADistinctError(t *testing.T) {
 	t.Parallel()
-	few := newMemoryNode()
-	few.store = kv.New(kv.Limits{Leases: 1})
-	client := serve(t, struct {
-		*memoryNode
-		Lessor
-	}{few, newReplica(t, nil).(Lessor)})
+	client := serve(t, memoryNodeWith(kv.New(kv.Limits{Leases: 1})))
 	_, err := client.Grant(t.Context(), 5)
 	require.NoError(t, err)
 	_, err = client.Grant(t.Context(), 5)

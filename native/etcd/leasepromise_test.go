@@ -22,7 +22,7 @@ import (
 
 // An unreliableLessor delays and loses renewals on their way to a real node's log, and back.
 type unreliableLessor struct {
-	Lessor
+	Node
 
 	mu       sync.Mutex
 	random   *rand.Rand
@@ -56,7 +56,7 @@ func (l *unreliableLessor) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lea
 	if err := l.travel(ctx); err != nil {
 		return nil, err
 	}
-	leases, err := l.Lessor.KeepAlive(ctx, ids)
+	leases, err := l.Node.KeepAlive(ctx, ids)
 	l.mu.Lock()
 	for _, lease := range leases {
 		l.loggedAt[lease.ID] = time.Now()
@@ -187,13 +187,12 @@ func TestLeasesKeepTheirPromiseWhenRenewalsAreDelayedOrLost(t *testing.T) {
 }
 
 func auditLeases(t *testing.T, seed uint64) {
-	service := newServiceBase(newVirtualReplica(t), Logins{})
 	lessor := &unreliableLessor{
-		Lessor:   service.node.lessor,
+		Node:     newVirtualReplica(t),
 		random:   rand.New(rand.NewPCG(seed, 0)),
 		loggedAt: map[int64]time.Time{},
 	}
-	service.node.lessor = lessor
+	service := newServiceBase(lessor, Logins{})
 	server := &leaseServer{service, &renewalBatcher{node: service.node}}
 
 	var checks sync.WaitGroup

@@ -20,10 +20,6 @@ import (
 // Limits is an option for NewServer and NewFrontend that limits the size of requests. Zero fields
 // use etcd's defaults. Only the server that receives a request checks the limits, so they may
 // differ between members.
-//
-// A request that exceeds the usual limits of package kv is served only if the Node comes from
-// [FromNode]. The first such write raises the cluster's feature level to 4, after which releases
-// that lack this level can no longer run in the cluster.
 type Limits struct {
 	grpc.EmptyServerOption
 	// MaxTxnOps limits the number of comparisons in a transaction, and of operations in each
@@ -99,12 +95,8 @@ func (l *Limits) checkTxnSize(size txnSize) error {
 // and checks it again.
 func (b serviceBase) validateRequest(r *kv.Request) error {
 	code := r.Check()
-	if (code == kv.TooLarge || code == kv.TooManyOps) && b.tryRaiseRequestSizeLimits(r) {
+	if (code == kv.TooLarge || code == kv.TooManyOps) && tryRaiseRequestSizeLimits(r) {
 		code = r.Check()
-	}
-	// etcd does not limit key sizes, so it has no error for this case.
-	if code == kv.TooLarge && !r.Large && r.LongestKey() > kv.MaxKeyBytes {
-		return status.Error(codes.InvalidArgument, keyTooLargeMessage(r.LongestKey()))
 	}
 	if code != kv.OK {
 		return storeCodeToGRPC(code)
@@ -113,10 +105,9 @@ func (b serviceBase) validateRequest(r *kv.Request) error {
 }
 
 // tryRaiseRequestSizeLimits sets r.Large, which makes the store apply higher size limits to r. It
-// reports false if the flag is already set, or if the node or the operation does not support large
-// requests.
-func (b serviceBase) tryRaiseRequestSizeLimits(r *kv.Request) bool {
-	if b.node.synodNode == nil || r.Large || r.Op > kv.OpTxn {
+// reports false if the flag is already set, or if the operation does not support large requests.
+func tryRaiseRequestSizeLimits(r *kv.Request) bool {
+	if r.Large || r.Op > kv.OpTxn {
 		return false
 	}
 	r.Large = true
@@ -138,7 +129,7 @@ func (b serviceBase) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
 	case len(command) > b.limits.maxRequestBytes():
 	case len(command) <= kv.MaxCommandBytes || r.Large:
 		return command, nil
-	case b.tryRaiseRequestSizeLimits(r):
+	case tryRaiseRequestSizeLimits(r):
 		return kv.AppendRequest(command[:0], r), nil
 	}
 	return nil, nodeErrorToGRPC(ErrTooLarge)

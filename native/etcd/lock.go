@@ -54,7 +54,7 @@ func (s lockServer) lock(ctx context.Context, r *lockRequest) (*lockResponse, er
 		return nil, err
 	}
 	mutex := concurrency.NewMutex(session, string(r.Name))
-	if err := runUntilNodeStops(ctx, s.node.lessor, mutex.Lock); err != nil {
+	if err := runUntilNodeStops(ctx, s.node, mutex.Lock); err != nil {
 		return nil, err
 	}
 
@@ -81,7 +81,7 @@ func (s lockServer) campaign(ctx context.Context, r *campaignRequest) (*campaign
 		return nil, err
 	}
 	election := concurrency.NewElection(session, string(r.Name))
-	err = runUntilNodeStops(ctx, s.node.lessor, func(ctx context.Context) error {
+	err = runUntilNodeStops(ctx, s.node, func(ctx context.Context) error {
 		return election.Campaign(ctx, string(r.Value))
 	})
 	if err != nil {
@@ -165,7 +165,7 @@ func (s lockServer) observe(ctx context.Context, r *leaderRequest,
 	prefix := string(r.Name) + "/"
 	read := watchAsReadRequest([]byte(prefix), []byte(clientv3.GetPrefixRangeEnd(prefix)))
 
-	return runUntilNodeStops(ctx, s.node.lessor, func(ctx context.Context) error {
+	return runUntilNodeStops(ctx, s.node, func(ctx context.Context) error {
 		for change := range concurrency.NewElection(session, string(r.Name)).Observe(ctx) {
 			// The watch bypasses the permission checks, so it would outlast a revocation.
 			if err := s.checkPermission(ctx, read); err != nil {
@@ -182,7 +182,7 @@ func (s lockServer) observe(ctx context.Context, r *leaderRequest,
 
 // runUntilNodeStops calls wait with a context that is also canceled when the node stops.
 // Otherwise the client would look for another member forever, and hold up a graceful stop.
-func runUntilNodeStops(ctx context.Context, node Lessor, wait func(context.Context) error) error {
+func runUntilNodeStops(ctx context.Context, node Node, wait func(context.Context) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	go func() {

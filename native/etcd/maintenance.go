@@ -84,11 +84,8 @@ func (s *maintenanceServer) HashKV(ctx context.Context, r *pb.HashKVRequest) (
 // Defragment returns once this member has released its unused memory and disk space.
 func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (
 	*pb.DefragmentResponse, error) {
-	var err error
-	if node := s.node.defragmenter; node != nil {
-		s.bestEffortReadBarrier(ctx) // a compaction may just have been requested at another member
-		err = node.Defragment(ctx)
-	}
+	s.bestEffortReadBarrier(ctx) // a compaction may just have been requested at another member
+	err := s.node.Defragment(ctx)
 	switch {
 	case err == nil:
 		return &pb.DefragmentResponse{Header: s.responseHeader(0)}, nil

@@ -3,42 +3,83 @@ package etcd
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"time"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/node"
 )
 
-// Node is the interface to a replica that the KV, Maintenance and Cluster services need. [FromNode]
-// adapts a node of this module, and tests supply their own implementations. Its methods are called
-// concurrently.
-//
-// No methods will be added to Node, because other packages implement it. A service that needs more
-// checks for an additional interface, as Watch does for [Follower], and is not served if the Node
-// lacks it.
+// Node is a replica as the services of this package see it. [FromNode] returns the only
+// implementation, and the interface may change in any release. Its methods are called concurrently.
+// Those without a comment are the methods of [node.Node], and are documented there.
 type Node interface {
-	// Do submits command to the leader, waits until it is chosen and applied, and returns the
-	// encoded kv.Response, which the caller then owns. Do must not retain command, and must return
-	// when ctx is done at the latest. Its errors wrap this package's errors, or ctx.Err() if the
-	// outcome was still unknown. If command grants a lease with ID 0, Do should choose an ID that
-	// another cluster is unlikely to choose, because the store would choose the same IDs in every
-	// cluster.
 	Do(ctx context.Context, command []byte) (response []byte, err error)
-	// Read executes a read-only command linearizably: the result reflects every write that any
-	// member acknowledged before the call. Errors and ownership are the same as for Do.
 	Read(ctx context.Context, command []byte) (response []byte, err error)
-	// ReadLocal executes a read-only command against this replica's state, however stale, without
-	// contacting other nodes; see kv.Store.Read. The caller owns the response, and ReadLocal must
-	// not retain command. Its errors are ErrNotReady and ErrStopped.
 	ReadLocal(command []byte) (response []byte, err error)
+	Query(command []byte) (kv.Response, error)
+
+	// The fast path uses these, because they never block.
+	Start(command []byte, w node.Waiter) bool
+	Confirm(w node.Waiter) bool
+	TryQuery(command []byte) (response kv.Response, ok bool)
+	Work()
+
+	State() (store *kv.Store, changed <-chan struct{}, err error)
+	CopyStore() *kv.Store
+	Stats() kv.Stats
+	FollowEvents(ctx context.Context, onStore func(*kv.Store), onEvents func([]kv.Event)) error
+	CompactionHorizon() int64
+	AwaitCompaction(context.Context) error
+	Defragment(context.Context) error
+	CountBackup()
+
+	Auth() *kv.Auth
+	Permits(*kv.Request) kv.Code
+
+	KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error)
+	LeaseTimeLeft(kv.Lease) time.Duration
+	MinLeaseTTL() int64
+
 	// Promote turns a learner into a voter, Remove removes a voter, and Lead makes a voter the
 	// leader. Each takes a member ID. Their errors are those of Do, or wrap ErrRefused or
 	// ErrNoMember.
 	Promote(ctx context.Context, id uint64) error
 	Remove(ctx context.Context, id uint64) error
 	Lead(ctx context.Context, id uint64) error
+	// announceMember and announcePeerURLs announce a new member, or a member's new address, before
+	// a node is started there. They return gRPC errors.
+	announceMember(ctx context.Context, urls []string, learner bool) (Member, error)
+	announcePeerURLs(ctx context.Context, id uint64, urls []string) error
+	// members lists the members that serve a store, with the announced members and addresses.
+	members() []Member
+
 	// Status returns the state of the replica. Every request calls it, so it must be cheap. The
 	// slices in the result are shared and never modified.
 	Status() Status
+	CaughtUp() bool
+	Done() <-chan struct{}
+	ElectionTimeout() time.Duration
+
+	conditions() health.Set
+	// addConditions lets the server add to the node's conditions, until remove is called.
+	addConditions(func(*health.Set)) (remove func())
+	// nextUpdate returns a channel that is closed when the conditions may have changed, or nil if
+	// the caller has to poll.
+	nextUpdate() <-chan struct{}
+	impaired() bool       // something other than load would explain a read that gets no answer
+	refusesWrites() bool  // it is a follower that cannot write its log
+	stranded() bool       // it has fallen behind while it cannot write its log
+	currentAt() time.Time // see base.Health
+	// setClockTolerance sets the difference between the members' clocks that the node reports.
+	setClockTolerance(time.Duration)
+
+	logger() *slog.Logger
+	memoryBytes() int64 // the node's memory limit, or 0 if it is unknown
+	// countRefusal tells the operator that the server has refused a call because of overload.
+	countRefusal(why base.RefusalReason, client base.Sender, bytes int64)
 }
 
 // Status is a replica's view of itself and its cluster. IDs are the nonzero numbers that etcd's
@@ -59,9 +100,9 @@ type Status struct {
 	// ID. These members are listed with a CORRUPT alarm, but the other members continue to accept
 	// writes.
 	Astray   uint64
-	Learner  bool // this member does not vote
-	NotReady bool // this member has never held the cluster's state
-	Members  []Member
+	Learner  bool     // this member does not vote
+	NotReady bool     // this member has never held the cluster's state
+	Electing bool     // a new leader is expected soon, as during a hand-over
 	Errors   []string // problems to show to an operator, one line each
 }
 

@@ -6,16 +6,18 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/node"
 )
 
-// FromNode adapts n for use with NewServer and Register. Each member's ID is its node number.
+// FromNode adapts n for use with NewServer and NewFrontend. Each member's ID is its node number.
 func FromNode(n *node.Node) Node { return nodeAdapter{n} }
 
 // nodeAdapter implements Node by translating a node's status and membership changes into etcd's
@@ -52,11 +54,9 @@ func (n nodeAdapter) changeMembers(ctx context.Context, op node.Op, id uint64) e
 	return err
 }
 
-func (n nodeAdapter) scaleByElectionTimeout(wait time.Duration) time.Duration {
-	return base.ScaleTimeout(wait, n.ElectionTimeout())
-}
-
-func briefStatusFromNode(s *node.Status) Status {
+// Status implements Node.
+func (n nodeAdapter) Status() Status {
+	s := n.Node.Status()
 	out := Status{
 		ClusterID: binary.BigEndian.Uint64(s.Cluster[:]),
 		MemberID:  uint64(s.Node),
@@ -72,6 +72,7 @@ func briefStatusFromNode(s *node.Status) Status {
 		Astray:    uint64(s.WrongStores),
 		Learner:   s.Founded() && !s.Votes,
 		NotReady:  !s.Ready || s.WrongStores.Has(s.Node),
+		Electing:  s.Electing,
 	}
 	if s.Leader != paxos.NoNode {
 		out.LeaderID = uint64(s.Leader)
@@ -79,15 +80,14 @@ func briefStatusFromNode(s *node.Status) Status {
 	return out
 }
 
-// Status implements Node.
-func (n nodeAdapter) Status() Status {
+// configuredMembers is like members, but ignores the announcements.
+func (n nodeAdapter) configuredMembers() (out []Member) {
 	s := n.Node.Status()
-	out := briefStatusFromNode(&s)
 	for _, m := range s.Members {
 		if m.Witness || (m.Node == s.Node && s.Removed) {
 			continue // tools expect every listed member to serve a store
 		}
-		out.Members = append(out.Members, Member{
+		out = append(out, Member{
 			ID:         uint64(m.Node),
 			Name:       cmp.Or(m.Name, memberName(m.Node)),
 			PeerURLs:   []string{peerURL(&s, m.PeerAddress)},
@@ -107,4 +107,46 @@ func peerURL(s *node.Status, address string) string {
 		return "https://" + address
 	}
 	return "http://" + address
+}
+
+func (n nodeAdapter) health() base.Health { return base.LoadOf(n.Node).Health }
+
+func (n nodeAdapter) conditions() health.Set { return n.health().Conditions() }
+
+func (n nodeAdapter) addConditions(add func(*health.Set)) (remove func()) {
+	return n.health().AddConditions(add)
+}
+
+func (n nodeAdapter) nextUpdate() <-chan struct{} {
+	if time.Since(n.Node.Status().Updated) > probeInterval {
+		return nil // an event loop that is stuck cannot announce it
+	}
+	return n.health().NextUpdate()
+}
+
+func (n nodeAdapter) impaired() bool {
+	return n.conditions().Fails(health.Unimpaired) || n.refusesWrites()
+}
+
+func (n nodeAdapter) refusesWrites() bool {
+	s := n.Node.Status()
+	return n.conditions().Fails(health.Writes) && s.Leader != s.Node
+}
+
+func (n nodeAdapter) stranded() bool {
+	s := n.Node.Status()
+	return s.Full && s.Behind
+}
+
+func (n nodeAdapter) currentAt() time.Time { return n.health().CurrentAt() }
+
+func (n nodeAdapter) setClockTolerance(d time.Duration) { n.health().SetClockTolerance(d) }
+
+func (n nodeAdapter) logger() *slog.Logger { return base.LoadOf(n.Node).Config.Logger }
+
+func (n nodeAdapter) memoryBytes() int64 { return base.LoadOf(n.Node).Config.MemoryBytes }
+
+func (n nodeAdapter) countRefusal(why base.RefusalReason, client base.Sender, bytes int64) {
+	load := base.LoadOf(n.Node)
+	load.Counters.Refusals.Add(load.Config.Now(), why, client, bytes)
 }

@@ -12,22 +12,16 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/node"
 )
 
-// pendingMemberAnnouncer is a Node that can record plans. A plan announces a new member, or a
-// member's new address, before the node is started there. The methods return gRPC errors.
-type pendingMemberAnnouncer interface {
-	announceMember(ctx context.Context, urls []string, learner bool) (Member, error)
-	announcePeerURLs(ctx context.Context, id uint64, urls []string) error
-	// members returns the members from Status, updated with the new members and addresses that have
-	// been announced.
-	members() []Member
-}
+// This file records plans. A plan announces a new member, or a member's new address, before the
+// node is started there.
 
 func (n nodeAdapter) announceMember(ctx context.Context, urls []string, learner bool) (
 	Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, n.scaleByElectionTimeout(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, base.ScaleTimeout(requestTimeout, n.ElectionTimeout()))
 	defer cancel()
 	p, err := n.PlanMember(ctx, peerAddresses(urls), learner)
 	return n.announcedMember(&p), memberChangeErrorToGRPC(err)
@@ -37,14 +31,14 @@ func (n nodeAdapter) announcePeerURLs(ctx context.Context, id uint64, urls []str
 	if id >= paxos.MaxNodes {
 		return rpctypes.ErrGRPCMemberNotFound
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.scaleByElectionTimeout(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, base.ScaleTimeout(requestTimeout, n.ElectionTimeout()))
 	defer cancel()
 	return memberChangeErrorToGRPC(n.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
 }
 
 func (n nodeAdapter) members() []Member {
-	plans := n.Plans() // read before Status, so that a member that starts meanwhile is not missed
-	all := n.Status().Members
+	plans := n.Plans() // read first, so that a member that starts meanwhile is not missed
+	all := n.configuredMembers()
 	for _, p := range plans {
 		m := n.announcedMember(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {

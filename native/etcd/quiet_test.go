@@ -63,15 +63,13 @@ func TestHealthyNodeIsCheckedOnceASecond(t *testing.T) {
 
 // countingLessor counts its renewal commands. The last two digits of a lease's ID are its TTL.
 type countingLessor struct {
-	Lessor
+	*memoryNode
 	commands atomic.Int64
 	failing  atomic.Bool
 }
 
 // renewalTime is how long a command of countingLessor takes.
 const renewalTime = time.Millisecond
-
-func (*countingLessor) Done() <-chan struct{} { return nil }
 
 func (l *countingLessor) KeepAlive(_ context.Context, ids []int64) (all []kv.Lease, _ error) {
 	l.commands.Add(1)
@@ -132,11 +130,8 @@ func (r *renewer) renew(ids ...int64) time.Duration {
 
 func withRenewers(t *testing.T, test func(t *testing.T, l *countingLessor, open func() *renewer)) {
 	virtualtime.Test(t, func(t *testing.T) {
-		l := new(countingLessor)
-		e := newServiceBase(struct {
-			Node
-			Lessor
-		}{newMemoryNode(), l}, Logins{})
+		l := &countingLessor{memoryNode: newMemoryNode()}
+		e := newServiceBase(l, Logins{})
 		server := &leaseServer{e, &renewalBatcher{node: e.node}}
 		test(t, l, func() *renewer {
 			r := &renewer{t: t, requests: make(chan int64), ended: make(chan error, 1),

@@ -23,13 +23,13 @@ func (b serviceBase) readAsCaller(ctx context.Context, request *kv.Request, loca
 }
 
 // query executes a read-only request. The response shares its keys and values with the store.
-func (nc *nodeWithCapabilities) query(request *kv.Request) (kv.Response, error) {
-	// A node of this module copies its store only for a long read.
-	if nc.synodNode != nil && !request.Large {
+func (n *servedNode) query(request *kv.Request) (kv.Response, error) {
+	// The node copies its store only for a long read.
+	if !request.Large {
 		const usual = 128 // large enough for most commands
-		return nc.synodNode.Query(kv.AppendRequest(make([]byte, 0, usual), request))
+		return n.Query(kv.AppendRequest(make([]byte, 0, usual), request))
 	}
-	store, _, err := nc.storeCopier.State()
+	store, _, err := n.State()
 	if err != nil {
 		return kv.Response{}, err
 	}

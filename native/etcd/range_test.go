@@ -20,23 +20,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rpc"
 )
 
-// storeCopyingNode is a memoryNode that provides copies of its store.
-type storeCopyingNode struct {
-	*memoryNode
-	store *kv.Store
-}
-
-// State implements storeCopier.
-func (n storeCopyingNode) State() (*kv.Store, <-chan struct{}, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.store.Clone(), nil, nil
-}
-
 // filledNode returns a node whose store has the given number of pairs under "f/", with values of
 // the given size.
-func filledNode(pairs, bytes int) storeCopyingNode {
-	n := storeCopyingNode{newMemoryNode(), kv.New(kv.Limits{})}
+func filledNode(pairs, bytes int) *memoryNode {
+	n := newMemoryNode()
 	for i := range pairs {
 		n.store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut, Put: kv.Put{
 			Key: fmt.Appendf(nil, "f/%08d", i), Value: make([]byte, bytes)}}), nil)

@@ -84,8 +84,6 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 	local bool, memory *budget.Reservation) (store *kv.Store, sorted int64, err error) {
 	switch q := &r.Range; {
-	case s.node.storeCopier == nil:
-		return nil, 0, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
 	// etcd accepts any sort target without an order. The store then sorts as it does for Range.
 	case q.Order == kv.SortDescend || (q.Order == kv.SortAscend && q.Target != kv.SortByKey):
 		return nil, 0, status.Error(codes.Unimplemented,
@@ -110,7 +108,7 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 			return err
 		}
 
-		if store, _, err = s.node.storeCopier.State(); err != nil {
+		if store, _, err = s.node.State(); err != nil {
 			return nodeErrorToGRPC(err)
 		}
 		if code := store.Permits(r); code != kv.OK {

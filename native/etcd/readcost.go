@@ -27,7 +27,7 @@ func (s *kvServer) costOfRead(ctx context.Context, r *kv.Request) (readCost, err
 		return cost, err
 	}
 	defer leave()
-	if e.storeCopy, _, err = s.node.storeCopier.State(); err != nil {
+	if e.storeCopy, _, err = s.node.State(); err != nil {
 		return cost, nodeErrorToGRPC(err)
 	}
 	cost = e.cost(r)
@@ -36,7 +36,7 @@ func (s *kvServer) costOfRead(ctx context.Context, r *kv.Request) (readCost, err
 
 // readCostEstimator estimates costs by counting keys, which the store does without visiting them.
 type readCostEstimator struct {
-	node      *nodeWithCapabilities
+	node      *servedNode
 	caller    kv.Caller
 	large     bool
 	sawFilter bool

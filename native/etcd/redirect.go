@@ -66,7 +66,7 @@ func (b serviceBase) needsCluster(ctx context.Context, method string, request an
 			func(service string) bool { return strings.HasPrefix(method, service) })
 	}
 	// This node does not know a token that another node has issued in the meantime.
-	_, code := b.identifyCaller(ctx, b.usersAndRoles(), header)
+	_, code := b.identifyCaller(ctx, b.node.Auth(), header)
 	return !local || code == kv.InvalidToken
 }
 
@@ -141,12 +141,12 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 // thus either end a watch for good, or make KeepAliveOnce try forever.
 func (s *authServer) repeatLogin(ctx context.Context, r *pb.AuthenticateRequest) (any, error) {
 	header := metadataLookupFunc(ctx)
-	users := s.usersAndRoles()
+	users := s.node.Auth()
 	token := header(rpctypes.TokenFieldNameGRPC)
 	switch caller, code := s.identifyCaller(ctx, users, header); {
 	case token == "" && users.Enabled(): // a first login, so there is no watch to lose
 		return s.Authenticate(ctx, r)
-	case s.node.briefStatus().NotReady || !s.hasCaughtUpOnce(): // its users cannot be trusted
+	case s.node.Status().NotReady || !s.node.CaughtUp(): // its users cannot be trusted
 	case token == "":
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	case users.Enabled() && code == kv.OK && caller.User == r.Name &&
@@ -267,7 +267,7 @@ type streamEnd struct {
 }
 
 // await returns s.err when the stream has to end, or nil when ctx is done.
-func (s streamEnd) await(ctx context.Context, node *nodeWithCapabilities) error {
+func (s streamEnd) await(ctx context.Context, node *servedNode) error {
 	for opened := time.Now(); ; {
 		var due <-chan time.Time
 		p := node.period.Load()
@@ -282,11 +282,11 @@ func (s streamEnd) await(ctx context.Context, node *nodeWithCapabilities) error 
 				s.minAge = time.Since(opened) + leaderCheckInterval
 				continue
 			}
-			if s.watches == nil || !s.watches.resumesBelow(node.compactionHorizon()) {
+			if s.watches == nil || !s.watches.resumesBelow(node.CompactionHorizon()) {
 				return s.err
 			}
 			// This node may never deliver another event. etcd would have exited by now.
-			if n, ok := node.Node.(strandedReporter); ok && n.stranded() {
+			if node.stranded() {
 				return s.err
 			}
 			// Moving would cancel a watch, whereas here it only has to wait. Check again later,

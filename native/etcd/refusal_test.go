@@ -75,7 +75,7 @@ func TestCallerTimeoutIsReportedAsDeadlineExceeded(t *testing.T) {
 func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
-	_, err := serviceBase{node: newNodeWithCapabilities(node)}.submitCommand(
+	_, err := serviceBase{node: newServedNode(node)}.submitCommand(
 		t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 	require.Regexp(t, timedOutWrite, status.Convert(nodeErrorToGRPC(err)).Message())
@@ -109,11 +109,11 @@ func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	read := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte("a")}}
-	_, err := serviceBase{node: newNodeWithCapabilities(node)}.executeAsCaller(ctx, &read, false)
+	_, err := serviceBase{node: newServedNode(node)}.executeAsCaller(ctx, &read, false)
 	require.Equal(t, codes.Canceled, status.Code(err))
 	require.NotContains(t, err.Error(), "unknown outcome")
 	write := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}}
-	_, err = serviceBase{node: newNodeWithCapabilities(node)}.executeAsCaller(ctx, &write, false)
+	_, err = serviceBase{node: newServedNode(node)}.executeAsCaller(ctx, &write, false)
 	require.ErrorContains(t, err, "unknown outcome")
 }
 

@@ -14,7 +14,7 @@ const maxRenewalWait = 250 * time.Millisecond
 
 // A renewalBatcher collects the periodic renewals of all streams.
 type renewalBatcher struct {
-	node *nodeWithCapabilities
+	node *servedNode
 
 	mu   sync.Mutex
 	open *renewalBatch // nil if no renewal is waiting
@@ -87,9 +87,9 @@ func (r *renewalBatcher) renew(b *renewalBatch) {
 // renewLeases renews leases, and also returns the revision for the responses. It reads that
 // revision first, so that a client never sees a lease as alive at a revision at which its keys are
 // already deleted.
-func (nc *nodeWithCapabilities) renewLeases(ctx context.Context, ids []int64) (
+func (n *servedNode) renewLeases(ctx context.Context, ids []int64) (
 	revision int64, leases []kv.Lease, err error) {
-	revision = nc.briefStatus().Revision
-	leases, err = nc.lessor.KeepAlive(ctx, ids)
+	revision = n.Status().Revision
+	leases, err = n.KeepAlive(ctx, ids)
 	return revision, leases, err
 }

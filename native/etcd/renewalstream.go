@@ -53,7 +53,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 			r.unanswered = append(r.unanswered, id)
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.node.lessor.Done(): // let the client move to another member, and this server stop
+		case <-s.node.Done(): // let the client move to another member, and this server stop
 			return nodeErrorToGRPC(ErrStopped)
 		}
 

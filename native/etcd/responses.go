@@ -47,25 +47,23 @@ type responseLimits struct {
 	shortReads      *turnQueue
 	longReads       [6]*longTurnQueue
 	leaseLists      *longTurnQueue // their lengths are not known in advance
-	node            *nodeWithCapabilities
+	node            Node
 	nodeMemoryBytes int64 // 0 if it is unknown
 	refusals        refusalReporter
 }
 
-func newResponseLimits(n *nodeWithCapabilities, refusals refusalReporter) *responseLimits {
+func newResponseLimits(n Node, refusals refusalReporter) *responseLimits {
 	processors := runtime.GOMAXPROCS(0)
 	bytes := int64(maxResponseBudgetBytes)
 	l := &responseLimits{
-		node:       n,
-		shortReads: newTurnQueue(processors),
-		leaseLists: newLongTurnQueue(processors),
-		refusals:   refusals,
+		node:            n,
+		nodeMemoryBytes: n.memoryBytes(),
+		shortReads:      newTurnQueue(processors),
+		leaseLists:      newLongTurnQueue(processors),
+		refusals:        refusals,
 	}
 	for i := range l.longReads {
 		l.longReads[i] = newLongTurnQueue(processors)
-	}
-	if n.synodNode != nil {
-		l.nodeMemoryBytes = base.LoadOf(n.synodNode.Node).Config.MemoryBytes
 	}
 	excess := int64(defaultMaxExcessBytes)
 	if l.nodeMemoryBytes > 0 {
@@ -98,11 +96,8 @@ func (l *responseLimits) takeTurn(ctx context.Context, user string, keys int64) 
 // maxResponseMemory returns how much memory the response to a read may use. Unless the node's
 // memory is limited, that is enough to list the whole store once, with a margin.
 func (l *responseLimits) maxResponseMemory() int64 {
-	most := int64(maxResponseBudgetBytes)
-	if l.node.watchSource != nil {
-		s := l.node.watchSource.Stats()
-		most += s.Bytes + pairMemoryBytes*s.Versions
-	}
+	s := l.node.Stats()
+	most := maxResponseBudgetBytes + s.Bytes + pairMemoryBytes*s.Versions
 	if l.nodeMemoryBytes > 0 {
 		most = min(most, max(l.nodeMemoryBytes/3, minResponseBudgetBytes))
 	}

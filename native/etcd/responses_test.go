@@ -114,7 +114,7 @@ func TestManyPagesCostOnlyTheKeysThatExist(t *testing.T) {
 func TestReadThatTimesOutWaitingForMemoryIsReported(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		reported := 0
-		limits := newResponseLimits(new(nodeWithCapabilities),
+		limits := newResponseLimits(newMemoryNode(),
 			func(context.Context, func(string) string, base.RefusalReason, int64) { reported++ })
 		var held, waiting budget.Reservation
 		defer held.Release()
@@ -132,7 +132,7 @@ func TestReadThatTimesOutWaitingForMemoryIsReported(t *testing.T) {
 func TestLongReadsDelayOnlySimilarReadsOfOtherConnections(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		const huge = 400_000_000
-		limits := newResponseLimits(new(nodeWithCapabilities), nil)
+		limits := newResponseLimits(newMemoryNode(), nil)
 		flood, stop := context.WithCancel(t.Context())
 		startFlood := func() {
 			ctx := newConnection(flood, 1)

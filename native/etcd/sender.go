@@ -54,11 +54,8 @@ type refusalReporter func(ctx context.Context, header func(string) string, why b
 // reportRefusal is a refusalReporter.
 func (b serviceBase) reportRefusal(ctx context.Context, header func(string) string,
 	why base.RefusalReason, bytes int64) {
-	if n := b.node.synodNode; n != nil {
-		caller, _ := b.identifyCaller(ctx, b.usersAndRoles(), header)
-		load := base.LoadOf(n.Node)
-		load.Counters.Refusals.Add(load.Config.Now(), why, b.senderOf(ctx, caller.User), bytes)
-	}
+	caller, _ := b.identifyCaller(ctx, b.node.Auth(), header)
+	b.node.countRefusal(why, b.senderOf(ctx, caller.User), bytes)
 }
 
 // reportRefusedCall implements rpc.Options.Refused.
@@ -73,9 +70,9 @@ func (b serviceBase) reportRefusedCall(c *rpc.Call, response bool, bytes int) {
 // timeoutFor returns how long a command of the given size may take, unless ctx ends first.
 func (b serviceBase) timeoutFor(ctx context.Context, bytes int, read bool) time.Duration {
 	limit := requestTimeout
-	// A node of this module ends a write by itself if it makes no progress, so the write may wait
-	// its turn for as long as the client does.
-	if !read && b.node.synodNode != nil {
+	// The node ends a write by itself if it makes no progress, so the write may wait its turn for
+	// as long as the client does.
+	if !read {
 		if _, known := ctx.Deadline(); known {
 			return math.MaxInt64
 		}

@@ -107,40 +107,26 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 
 	e := newServiceBase(node, logins)
 	e.limits = limits
-	if n := e.node.synodNode; n != nil {
-		// Every node judges a token by its own clock, so a difference shortens its life.
-		n.health().SetClockTolerance(max(e.logins.tokenTTL/10, time.Second))
-	}
+	// Every node judges a token by its own clock, so a difference shortens its life.
+	node.setClockTolerance(max(e.logins.tokenTTL/10, time.Second))
 	set.serviceBase = e
 
-	monitored, monitors := node.(monitoredNode)
-	monitors = monitors && redirect
-	if monitors {
-		go e.node.monitorAvailability(ctx, monitored)
-		e.node.startup = e.beginStartup(ctx, monitored)
+	if redirect {
+		go e.node.monitorAvailability(ctx)
+		e.node.startup = e.beginStartup(ctx)
 	}
 
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
 		e.redirectUnary, leaderUnaryInterceptor(e.node), e.holdUnary, e.checkUnaryAccess)
 	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream)
-	if monitors {
+	if redirect {
 		set.streamInterceptors = append(set.streamInterceptors, e.keepStreamsResumable)
 	}
 	set.streamInterceptors = append(set.streamInterceptors, e.redirectStream,
 		leaderStreamInterceptor(e.node), e.holdStream, e.checkStreamAccess)
 
 	return set
-}
-
-// Register registers all of this package's services for node with s, for callers that configure
-// their own server. s must accept messages of 2 MiB. Authentication is checked for these services,
-// but not for other services on s. Unlike NewServer, Register does not honor
-// clientv3.WithRequireLeader, and does not send clients away from a node that cannot serve.
-func Register(s *grpc.Server, node Node) {
-	e := newServiceBase(node, Logins{})
-	registerServices(accessCheckingRegistrar{e, s}, e, defaultWatchProgressInterval,
-		foreignTransport)
 }
 
 // registerServices registers all services with s, and returns the watch server for use in metrics.
@@ -153,30 +139,24 @@ func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Dura
 	(&authServer{e}).register(s)
 	healthpb.RegisterHealthServer(s, newHealthServer(e))
 	leases := &leaseServer{e, &renewalBatcher{node: e.node}}
-	if e.node.lessor != nil {
-		leases.register(s)
-	}
+	leases.register(s)
 	watches = &watchServer{serviceBase: e, progressInterval: progress}
-	if e.node.watchSource != nil {
-		watches.register(s)
-	}
-	if e.node.lessor != nil && e.node.watchSource != nil {
-		newLockServer(kvs, leases, watches).register(s)
-	}
+	watches.register(s)
+	newLockServer(kvs, leases, watches).register(s)
 	return watches
 }
 
 // serviceBase holds the state that all services share: the node, the limits and the logins.
 type serviceBase struct {
-	node      *nodeWithCapabilities
+	node      *servedNode
 	limits    Limits
 	responses *responseLimits
-	logins    *loginManager // nil if the node does not support users
+	logins    *loginManager
 }
 
 // responseHeader returns the header for a response at the given revision.
 func (b serviceBase) responseHeader(revision int64) *pb.ResponseHeader {
-	status := b.node.briefStatus()
+	status := b.node.Status()
 	return headerFromStatus(&status, revision)
 }
 
@@ -283,8 +263,8 @@ func (b serviceBase) submitCommand(ctx context.Context, command []byte, read, lo
 	}
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		// A node of this module waits this long only if it has a leader, but cannot keep up.
-		if b.node.synodNode != nil && read && b.node.briefStatus().LeaderID != 0 {
+		// A node waits this long only if it has a leader, but cannot keep up.
+		if read && b.node.Status().LeaderID != 0 {
 			late = ErrBehind
 		}
 		err = base.TimeoutError{Err: fmt.Errorf("%w: no answer within %v", late, limit)}

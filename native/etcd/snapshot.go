@@ -22,11 +22,6 @@ const snapshotBlobBytes = 64 << 10
 // value, Snapshot does not wait for the member to catch up.
 const allowStaleHeader = "synod-allow-stale"
 
-// storeCopier is a Node that can provide a copy of its store.
-type storeCopier interface {
-	State() (store *kv.Store, changed <-chan struct{}, err error)
-}
-
 // readBarrier waits until the node has applied every write that any member acknowledged before the
 // call.
 func (b serviceBase) readBarrier(ctx context.Context) error {
@@ -34,16 +29,10 @@ func (b serviceBase) readBarrier(ctx context.Context) error {
 	return err
 }
 
-// hasCaughtUpOnce reports whether the node has caught up at least once since it started. A Node
-// without a CaughtUp method is assumed to have done so.
-func (b serviceBase) hasCaughtUpOnce() bool {
-	return b.node.catchUpReporter == nil || b.node.catchUpReporter.CaughtUp()
-}
-
 // awaitStartupCatchUp calls readBarrier if the node has not caught up since it started, and
 // otherwise returns at once.
 func (b serviceBase) awaitStartupCatchUp(ctx context.Context) error {
-	if b.hasCaughtUpOnce() {
+	if b.node.CaughtUp() {
 		return nil
 	}
 	return b.readBarrier(ctx)
@@ -61,11 +50,6 @@ func noopReadRequest(c kv.Caller) *kv.Request {
 // confirm that, it contains whatever this member has, which may be the only copy left.
 func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	stream pb.Maintenance_SnapshotServer) error {
-	node := s.node.storeCopier
-	if node == nil {
-		return unsupportedError("Maintenance.Snapshot", "read all keys with a range request")
-	}
-
 	ctx := stream.Context()
 	// A member that has a leader but is still catching up must not pass its state off as a backup,
 	// unless the client asks for that. A member that cannot write its disk may never catch up.
@@ -75,11 +59,10 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 		}
 	}
 
-	store, _, err := node.State()
+	store, _, err := s.node.State()
 	// A node that a rival has stopped may hold the only copy of some writes.
-	if n := s.node.synodNode; n != nil && errors.Is(err, base.ErrRival) {
-		machine := base.LoadOf(n.Node).Machine.(interface{ CopyStore() *kv.Store })
-		store = machine.CopyStore()
+	if errors.Is(err, base.ErrRival) {
+		store = s.node.CopyStore()
 		err = nil
 	}
 	if err != nil {
@@ -111,9 +94,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 // reportBackup counts a backup that `synod backup` has verified and made durable. The end of a
 // Snapshot stream would prove neither.
 func (s *maintenanceServer) reportBackup(context.Context, *emptypb.Empty) (*emptypb.Empty, error) {
-	if n := s.node.synodNode; n != nil {
-		n.CountBackup()
-	}
+	s.node.CountBackup()
 	return new(emptypb.Empty), nil
 }
 

@@ -43,8 +43,7 @@ var (
 // stopped waiting for that. It never begins again.
 type startup struct {
 	serviceBase
-	monitored monitoredNode
-	stopped   <-chan struct{} // closed when the server stops
+	stopped <-chan struct{} // closed when the server stops
 
 	// over is done once new clients no longer wait. A server that stops leaves it as it is, so that
 	// it attracts no clients at its last moment.
@@ -60,14 +59,13 @@ type startup struct {
 
 // beginStartup follows the start of a node until ctx is done. It returns nil if the node has
 // already caught up.
-func (b serviceBase) beginStartup(ctx context.Context, node monitoredNode) *startup {
-	if b.hasCaughtUpOnce() {
+func (b serviceBase) beginStartup(ctx context.Context) *startup {
+	if b.node.CaughtUp() {
 		return nil
 	}
 	over, end := context.WithCancel(context.Background())
 	s := &startup{
 		serviceBase: b,
-		monitored:   node,
 		stopped:     ctx.Done(),
 		over:        over,
 		released:    make(chan struct{}),
@@ -99,7 +97,7 @@ func (s *startup) run(end func()) {
 		if !s.pause(s.nextChanges()) {
 			return
 		}
-		if s.hasLeader() || base.Closed(s.monitored.Done()) {
+		if s.hasLeader() || base.Closed(s.node.Done()) {
 			break
 		}
 	}
@@ -132,7 +130,7 @@ func (s *startup) awaitEnd() bool {
 		var cause string
 		switch {
 		// A node that is still unavailable would turn away the clients that have waited for it.
-		case s.hasCaughtUpOnce() && !s.node.unavailable(), base.Closed(s.monitored.Done()):
+		case s.node.CaughtUp() && !s.node.unavailable(), base.Closed(s.node.Done()):
 			return true
 		case obstacle != "":
 			cause = obstacle
@@ -142,7 +140,7 @@ func (s *startup) awaitEnd() bool {
 			cause = "it has been starting for " + maxStartup.String()
 		}
 		if cause != "" {
-			s.monitored.logger().Info("this node no longer keeps clients waiting for its start",
+			s.node.logger().Info("this node no longer keeps clients waiting for its start",
 				"because", cause)
 			return true
 		}
@@ -157,7 +155,7 @@ func (s *startup) awaitEnd() bool {
 type nodeChanges struct{ conditions, availability <-chan struct{} }
 
 func (s *startup) nextChanges() nodeChanges {
-	return nodeChanges{s.monitored.nextUpdate(), s.node.period.Load().ended}
+	return nodeChanges{s.node.nextUpdate(), s.node.period.Load().ended}
 }
 
 // pause waits until something may have changed, and reports false if the server has stopped.
@@ -165,7 +163,7 @@ func (s *startup) pause(next nodeChanges) bool {
 	select {
 	case <-s.stopped:
 		return false
-	case <-s.monitored.Done():
+	case <-s.node.Done():
 	case <-next.conditions:
 	case <-next.availability:
 	case <-time.After(monitorTick):
@@ -175,7 +173,7 @@ func (s *startup) pause(next nodeChanges) bool {
 
 // obstacle describes a condition because of which clients should not wait, or returns "".
 func (s *startup) obstacle() string {
-	for _, c := range s.monitored.conditions() {
+	for _, c := range s.node.conditions() {
 		if slices.Contains(obstacles, c.Name) ||
 			(s.hasLostLeader() && slices.Contains(obstaclesWithoutLeader, c.Name)) {
 			return c.What
@@ -186,8 +184,8 @@ func (s *startup) obstacle() string {
 
 // hasLeader reports whether the node knows a leader from which it can catch up.
 func (s *startup) hasLeader() bool {
-	return s.node.briefStatus().LeaderID != 0 &&
-		!s.monitored.conditions().Has(health.LeaderUnreachable)
+	return s.node.Status().LeaderID != 0 &&
+		!s.node.conditions().Has(health.LeaderUnreachable)
 }
 
 func (s *startup) hasLostLeader() bool { return base.Closed(*s.leaderLost.Load()) }

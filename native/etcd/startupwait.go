@@ -103,7 +103,7 @@ func (s *startup) awaitRelease(ctx context.Context) error {
 		case <-patience.C:
 			leaderLost = *s.leaderLost.Load()
 		case <-leaderLost:
-			if s.node.briefStatus().NotReady {
+			if s.node.Status().NotReady {
 				return nodeErrorToGRPC(ErrNotReady)
 			}
 			return rpctypes.ErrGRPCNoLeader
@@ -152,7 +152,7 @@ func (b serviceBase) keepStreamsResumable(service any, s grpc.ServerStream,
 	method := info.FullMethod
 	isLongLived := method == watchPath || method == keepAlivePath || method == observePath
 	// etcd's Go client has rules of its own, in redirectStream.
-	if !isLongLived || b.hasCaughtUpOnce() || isGoClient(metadataLookupFunc(s.Context())) {
+	if !isLongLived || b.node.CaughtUp() || isGoClient(metadataLookupFunc(s.Context())) {
 		return err
 	}
 	return makeCatchUpErrorRetryable(err)

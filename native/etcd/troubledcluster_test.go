@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"log/slog"
 	"net"
 	"slices"
 	"strconv"
@@ -79,12 +78,8 @@ type troubledNode struct {
 }
 
 func (n *troubledNode) trouble() trouble      { return n.why.Load().(trouble) }
-func (n *troubledNode) logger() *slog.Logger  { return slog.New(slog.DiscardHandler) }
 func (n *troubledNode) Done() <-chan struct{} { return n.done }
 func (n *troubledNode) CaughtUp() bool        { return !n.starting.Load() }
-func (n *troubledNode) MinLeaseTTL() int64    { return 1 }
-
-func (n *troubledNode) LeaseTimeLeft(kv.Lease) time.Duration { return 0 }
 
 func (n *troubledNode) setTrouble(why trouble) {
 	if why == noTrouble {
@@ -117,6 +112,7 @@ func (n *troubledNode) restart(why trouble) {
 }
 
 func (n *troubledNode) conditions() (set health.Set) {
+	set.AddIf(n.Status().LeaderID == 0, health.NoLeader)
 	if name, ok := n.condition.Load().(health.Name); ok {
 		set.Add(name.New())
 	}
@@ -142,18 +138,6 @@ func (n *troubledNode) impaired() bool {
 
 func (n *troubledNode) refusesWrites() bool { return n.has(troubleUnwritable, troubleStranded) }
 func (n *troubledNode) stranded() bool      { return n.has(troubleStranded) }
-
-func (n *troubledNode) Auth() *kv.Auth {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.store.Clone().Auth()
-}
-
-func (n *troubledNode) Permits(r *kv.Request) kv.Code {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.store.Permits(r)
-}
 
 func (n *troubledNode) awaitLeader(ctx context.Context, failure error) error {
 	for began := time.Now(); n.isCutOff() && ctx.Err() == nil; {
@@ -195,15 +179,16 @@ func (n *troubledNode) KeepAlive(ctx context.Context, ids []int64) (all []kv.Lea
 	return all, n.awaitLeader(ctx, ErrNoLeader)
 }
 
-func (n *troubledNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
+func (n *troubledNode) FollowEvents(ctx context.Context, notify func(*kv.Store),
+	_ func([]kv.Event)) error {
 	first := true
-	return n.memoryNode.Follow(ctx, func(s *kv.Store) {
+	return n.memoryNode.FollowEvents(ctx, func(s *kv.Store) {
 		for !first && n.isCutOff() && ctx.Err() == nil {
 			_ = n.awaitLeader(ctx, nil)
 		}
 		first = false
 		notify(s)
-	})
+	}, nil)
 }
 
 func (n *troubledNode) Status() Status {

@@ -17,10 +17,6 @@ import (
 // on a full store and without a leader.
 func (s *maintenanceServer) measureUsage(ctx context.Context,
 	in *wrapperspb.BytesValue) (*wrapperspb.BytesValue, error) {
-	if s.node.storeCopier == nil {
-		return nil, unsupportedError("Space.Usage", "its Node cannot copy the store")
-	}
-
 	r := usage.DefaultRequest()
 	if len(in.Value) > 0 {
 		if err := cmp.Or(json.Unmarshal(in.Value, &r), r.Check()); err != nil {
@@ -29,7 +25,7 @@ func (s *maintenanceServer) measureUsage(ctx context.Context,
 	}
 
 	s.bestEffortReadBarrier(ctx)
-	store, _, err := s.node.storeCopier.State()
+	store, _, err := s.node.State()
 	if err != nil {
 		return nil, nodeErrorToGRPC(err)
 	}

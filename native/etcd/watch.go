@@ -12,23 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-
-	"github.com/synodlab/synod/core/kv"
 )
-
-// Follower is the additional interface that a Node must implement for the server to support
-// watches. It subscribes to the store's changes, and is unrelated to the consensus role of that
-// name. The nodes of package node implement it.
-type Follower interface {
-	// Follow calls notify with a copy of the replica's store, and again with a newer copy whenever
-	// more commands have been applied, until ctx is done or the replica stops. notify owns the
-	// copies. Every event applied on this replica is in at least one copy, even if it is compacted
-	// in the meantime. Follow returns the errors of Node.ReadLocal, or ctx.Err().
-	Follow(ctx context.Context, notify func(*kv.Store)) error
-	// Stats returns statistics of the replica's store. They are at least as recent as any response
-	// that the replica has given.
-	Stats() kv.Stats
-}
 
 // defaultWatchProgressInterval is the default interval of progress notifications on an idle watch.
 // Kubernetes expects one at least every 5 seconds.
@@ -62,12 +46,9 @@ func (s *watchServer) addStream() *watchStream {
 	h := s.hub
 	if h == nil || h.isStopped() {
 		ctx, cancel := context.WithCancel(context.Background())
-		h = newWatchHub(cancel)
-		if s.logins != nil {
-			h.authProvider = s.logins.authProvider
-		}
+		h = newWatchHub(s.node, cancel)
 		s.hub = h
-		go h.run(ctx, s.node)
+		go h.run(ctx)
 	}
 	return h.openStream()
 }

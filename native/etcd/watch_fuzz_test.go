@@ -36,7 +36,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		r := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte(key), Value: []byte("v")}}
 		store.Apply(kv.AppendRequest(nil, &r), nil)
 	}
-	h := newWatchHub(func() {})
+	h := newWatchHub(memoryNodeWith(store), func() {})
 	s := h.openStream()
 	put("a")
 	h.dispatchFromStore(store.Clone())

@@ -21,32 +21,6 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// Follow implements Follower. Unlike a real node, it keeps no copy from before a compaction, so a
-// test must let its watches catch up before it compacts.
-func (n *memoryNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
-	for {
-		n.mu.Lock()
-		if n.changed == nil {
-			n.changed = make(chan struct{})
-		}
-		store, changed := n.store.Clone(), n.changed
-		n.mu.Unlock()
-		notify(store)
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-// Stats implements Follower.
-func (n *memoryNode) Stats() kv.Stats {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.store.Stats()
-}
-
 // watchClient is a stream of the Watch service.
 type watchClient struct {
 	t *testing.T
@@ -300,7 +274,8 @@ type stoppableNode struct {
 	stopped chan struct{}
 }
 
-func (n stoppableNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
+func (n stoppableNode) FollowEvents(ctx context.Context, notify func(*kv.Store),
+	_ func([]kv.Event)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -310,7 +285,7 @@ func (n stoppableNode) Follow(ctx context.Context, notify func(*kv.Store)) error
 		case <-ctx.Done():
 		}
 	}()
-	_ = n.memoryNode.Follow(ctx, notify)
+	_ = n.memoryNode.FollowEvents(ctx, notify, nil)
 	return ErrStopped
 }
 
@@ -343,7 +318,7 @@ func TestSnapshotInstallCancelsWatchesThatWouldMissEvents(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	apply := func(r kv.Request) { store.Apply(kv.AppendRequest(nil, &r), nil) }
 	put := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a"), Value: []byte("1")}}
-	h := newWatchHub(func() {})
+	h := newWatchHub(memoryNodeWith(store), func() {})
 	h.dispatchFromStore(store.Clone())
 	s := h.openStream()
 	for id, from := range map[int64]int64{1: 0, 2: 4, 3: 5, 4: 9} {
@@ -391,7 +366,7 @@ func TestWatchFromAJustCompactedRevisionIsCanceledWithoutEvents(t *testing.T) {
 	for range 3 {
 		apply(kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}})
 	}
-	h := newWatchHub(func() {})
+	h := newWatchHub(memoryNodeWith(store), func() {})
 	h.dispatchFromStore(store.Clone())
 	s := h.openStream()
 	apply(kv.Request{Op: kv.OpCompact, Revision: 4})

@@ -52,7 +52,7 @@ func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 func (s *watchStream) sharesReadBarrier(e serviceBase) bool {
 	// A stream waits for an election once, not once for each of its watches.
 	return time.Since(s.lastReadBarrierAt) < readBarrierReuseTime ||
-		(s.noLeader && e.node.briefStatus().LeaderID == 0)
+		(s.noLeader && e.node.Status().LeaderID == 0)
 }
 
 // readBarrierBeforeWatch brings the node up to date before a watch begins at its current revision.
@@ -88,13 +88,13 @@ func permissionsChanged(before, after *kv.Auth) bool {
 // It checks against the node's current state. The hub's copy of the store may be older, and may
 // lack the permission with which the watch was created.
 func (s *watchStream) recheckAccess(w *watcher, now int64) {
-	a := s.hub.authProvider
-	if a == nil || !a.Auth().Enabled() {
+	node := s.hub.node
+	if !node.Auth().Enabled() {
 		return
 	}
 	read := watchAsReadRequest(w.Key, w.End)
 	read.Caller = s.caller
-	switch code := a.Permits(read); code {
+	switch code := node.Permits(read); code {
 	case kv.OK:
 	case kv.PermissionDenied:
 		s.cancelWatch(w.id, storeCodeToGRPC(code).Error(), now)

@@ -109,7 +109,7 @@ func TestWatchStreamWaitsForALeaderOnlyOnItsFirstWatch(t *testing.T) {
 	node := newMemoryNode()
 	node.setLeader(0)
 	node.failWith(func(context.Context, []byte) error { return ErrNoLeader })
-	w := openWatch(t, serve(t, node))
+	w := openWatch(t, serve(t, node, RedirectClients(false))) // the server makes no reads of its own
 	for range 3 {
 		w.create(&pb.WatchCreateRequest{Key: []byte("k")})
 		require.Contains(t, w.next(1), "created\n")
@@ -138,13 +138,13 @@ func TestWatchesCreatedInQuickSuccessionShareOneReadBarrier(t *testing.T) {
 		})
 		for range 30 {
 			require.NoError(t, stream.readBarrierBeforeWatch(t.Context(),
-				serviceBase{node: newNodeWithCapabilities(node)}))
+				serviceBase{node: newServedNode(node)}))
 			time.Sleep(time.Millisecond)
 		}
 		require.Equal(t, 1, node.linearizableReadCount())
 		time.Sleep(readBarrierReuseTime)
 		require.NoError(t, stream.readBarrierBeforeWatch(t.Context(),
-			serviceBase{node: newNodeWithCapabilities(node)}))
+			serviceBase{node: newServedNode(node)}))
 		require.Equal(t, 2, node.linearizableReadCount())
 	})
 }

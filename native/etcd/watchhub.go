@@ -37,18 +37,12 @@ const (
 // stream's lagging list, and has received the events before the position watcher.nextRev. A watcher
 // changes state only under mu, so it neither misses nor repeats events.
 type watchHub struct {
+	node   Node
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the hub has stopped; err holds the reason
 	err    error
-	// authProvider checks the permissions of running watches; nil if the node does not support
-	// users.
-	authProvider Authority
-	// storeCopier provides copies of the store to lagging watchers. It is nil if the node passes a
-	// copy to the hub with every change.
-	storeCopier storeCopier
 
 	mu                sync.Mutex
-	store             *kv.Store     // newest copy of the store, if there is no storeCopier
 	storeStats        kv.Stats      // only the revisions are current; zero before the first copy
 	lastCheckedAuth   *kv.Auth      // the permissions against which all watches have been checked
 	groupsWithEvents  []*watchGroup // reused by dispatch
@@ -75,8 +69,9 @@ type watcher struct {
 }
 
 // newWatchHub returns a hub. cancel is the function that stops it.
-func newWatchHub(cancel context.CancelFunc) *watchHub {
+func newWatchHub(node Node, cancel context.CancelFunc) *watchHub {
 	return &watchHub{
+		node:              node,
 		cancel:            cancel,
 		done:              make(chan struct{}),
 		index:             newWatchIndex(),
@@ -96,14 +91,9 @@ func (h *watchHub) isStopped() bool {
 }
 
 // run subscribes to the node's store, and distributes its events until ctx is done.
-func (h *watchHub) run(ctx context.Context, node *nodeWithCapabilities) {
+func (h *watchHub) run(ctx context.Context) {
 	defer close(h.done)
-	if r := node.synodNode; r != nil {
-		h.storeCopier = r // no watcher reads this before the first call of dispatchFromStore
-		h.err = r.FollowEvents(ctx, h.dispatchFromStore, h.dispatchNextRevisions)
-	} else {
-		h.err = node.watchSource.Follow(ctx, h.dispatchFromStore)
-	}
+	h.err = h.node.FollowEvents(ctx, h.dispatchFromStore, h.dispatchNextRevisions)
 }
 
 // knowsStoreRevision reports whether the hub has learned the state of the store.
@@ -152,9 +142,6 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 
 	h.storeStats = store.Stats()
 	h.lastCheckedAuth = store.Auth()
-	if h.storeCopier == nil {
-		h.store = store
-	}
 	h.wakeStreamsAheadOfHub()
 	h.mu.Unlock()
 
@@ -205,12 +192,7 @@ func (h *watchHub) skipCompactedRevisions() {
 // newestStore returns a copy of the store that has at least the revisions up to h.dispatchedRev.
 // The caller must not hold mu.
 func (h *watchHub) newestStore() (*kv.Store, error) {
-	if h.storeCopier == nil {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		return h.store, nil
-	}
-	store, _, err := h.storeCopier.State()
+	store, _, err := h.node.State()
 	if err != nil {
 		return nil, nodeErrorToGRPC(err)
 	}

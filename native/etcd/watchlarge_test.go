@@ -31,10 +31,11 @@ type largeRevisionFixture struct {
 func numberedKey(i int) []byte { return fmt.Appendf(nil, "k%06d", i) }
 
 func newLargeRevisionFixture(t *testing.T) *largeRevisionFixture {
-	f := &largeRevisionFixture{t: t, store: kv.New(kv.Limits{}),
-		stream: newWatchHub(func() {}).openStream(), sent: map[int64][]*pb.WatchResponse{}}
+	node := newMemoryNode()
+	f := &largeRevisionFixture{t: t, store: node.store,
+		stream: newWatchHub(node, func() {}).openStream(), sent: map[int64][]*pb.WatchResponse{}}
 	f.stream.pacer = &watchPacer{ctx: t.Context(),
-		limits: newResponseLimits(new(nodeWithCapabilities), nil)}
+		limits: newResponseLimits(node, nil)}
 	for i := range largeRevisionKeys {
 		f.put(numberedKey(i))
 	}
@@ -182,8 +183,9 @@ func TestSentLargeRevisionRetainsNoCopyOfTheStore(t *testing.T) {
 	f := newLargeRevisionFixture(t)
 	f.watch(&pb.WatchCreateRequest{Key: numberedKey(1)})
 	f.deleteAll()
-	f.dispatch()
-	copied := weak.Make(f.stream.hub.store)
+	store := f.store.Clone()
+	copied := weak.Make(store)
+	f.stream.hub.dispatchFromStore(store)
 	f.compact()
 	require.NoError(t, f.drain())
 	runtime.GC()

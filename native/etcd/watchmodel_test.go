@@ -18,6 +18,7 @@ import (
 // chooses. The store runs ahead of the hub, and some clients read seldom, so that their watches lag.
 type hubModel struct {
 	*rand.Rand
+	Node    // the hub reads the store from the model
 	t       *testing.T
 	hub     *watchHub
 	store   *kv.Store
@@ -58,7 +59,7 @@ func (w *modelWatch) wants(e *kv.Event) bool {
 	return inRange && !slices.Contains(w.Filters, filter)
 }
 
-// State implements storeCopier. The hub is unlocked during this call, so anything can happen before
+// State implements Node. The hub is unlocked during this call, so anything can happen before
 // and after the copy is made.
 func (m *hubModel) State() (*kv.Store, <-chan struct{}, error) {
 	interleave := func() {
@@ -291,11 +292,11 @@ func TestWatchesAreExactInAnyOrderOfSteps(t *testing.T) {
 			m := &hubModel{
 				Rand:        rand.New(rand.NewPCG(seed, 1)),
 				t:           t,
-				hub:         newWatchHub(func() {}),
+				Node:        newMemoryNode(),
 				store:       kv.New(kv.Limits{}),
 				largeValues: seed%4 == 0,
 			}
-			m.hub.storeCopier = m
+			m.hub = newWatchHub(m, func() {})
 			m.clients = []*modelClient{m.newClient(), m.newClient()}
 			m.run()
 			m.settle()

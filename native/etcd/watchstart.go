@@ -79,10 +79,10 @@ func (r *watchReceiver) next() (a watchArrival) {
 func (r *watchReceiver) receive() (a watchArrival) {
 	a.request, a.err = r.stream.Recv()
 	a.at = time.Now()
-	if n, ok := r.node.Node.(currencyReporter); ok && !r.goClient {
-		a.currentAt = n.currentAt()
+	if !r.goClient {
+		a.currentAt = r.node.currentAt()
 	}
-	a.revision = r.node.watchSource.Stats().Revision
+	a.revision = r.node.Stats().Revision
 	return a
 }
 
@@ -133,7 +133,7 @@ func (r *watchReceiver) catchUp(ctx context.Context, s *watchStream, a watchArri
 		}
 		// The barrier counts toward the age, because it stands for the delay of the heartbeats.
 		wasCurrent := time.Since(a.currentAt) <= maxOldEventAge
-		if now := r.node.watchSource.Stats().Revision; !wasCurrent && now > a.revision {
+		if now := r.node.Stats().Revision; !wasCurrent && now > a.revision {
 			time.Sleep(answerTime)
 			r.tooOld = min(now, firstWrite.Load()-1)
 			r.behindAt = a.at
@@ -155,13 +155,6 @@ func (r *watchReceiver) startAfter(a watchArrival, now kv.Stats) int64 {
 	}
 	return max(a.revision, tooOld, now.CompactRevision-1)
 }
-
-// currencyReporter is a Node that knows how old its store may be.
-type currencyReporter interface {
-	currentAt() time.Time
-}
-
-func (n nodeAdapter) currentAt() time.Time { return n.health().CurrentAt() }
 
 // writeObservers tells the watches that are starting about this server's writes. The zero value is
 // ready for use.

@@ -137,7 +137,7 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 		if err == nil && create != nil && create.StartRevision >= 0 {
 			err = s.authorizeWatch(stream.Context(), server.serviceBase, create)
 		}
-		switch now := server.node.watchSource.Stats(); {
+		switch now := server.node.Stats(); {
 		case err == nil:
 			if startsNow {
 				now.Revision = receiver.startAfter(arrival, now)

@@ -19,7 +19,7 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 		store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut, Put: kv.Put{
 			Key: fmt.Append(nil, i)}}), nil)
 	}
-	h := newWatchHub(func() {})
+	h := newWatchHub(memoryNodeWith(store), func() {})
 	h.dispatchFromStore(store)
 	last := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: fmt.Append(nil, writes-1), RangeEnd: []byte{0},
@@ -57,7 +57,7 @@ func checkProgressDuringRead(t *testing.T, s *watchStream, watch *pb.WatchReques
 func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
-	h := newWatchHub(func() {})
+	h := newWatchHub(memoryNodeWith(store), func() {})
 	h.dispatchFromStore(store.Clone())
 	s := h.openStream()
 	const heard = 4
@@ -86,11 +86,10 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 func TestLaggingWatchIsCanceledIfItsPermissionWasJustRevoked(t *testing.T) {
 	t.Parallel()
 	u := newAuthFixture(t)
-	r, root := u.node.(nodeAdapter), u.loginAs("root")
-	store, _, err := r.State()
+	root := u.loginAs("root")
+	store, _, err := u.node.State()
 	require.NoError(t, err)
-	h := newWatchHub(func() {})
-	h.storeCopier, h.authProvider = r, r
+	h := newWatchHub(u.node, func() {})
 	h.dispatchFromStore(store)
 	s := h.openStream()
 	s.caller, s.storeStatsAtCreate = kv.Caller{User: "bob"}, store.Stats()

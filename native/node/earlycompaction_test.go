@@ -11,7 +11,6 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -93,7 +92,7 @@ func TestOldHistoryGivesWayAtTheSmallestQuota(t *testing.T) {
 	c.startAll()
 	n := c.nodes[3]
 	do(t, n, put("k", "v"))
-	horizon := base.LoadOf(n).Machine.(*runningStateMachine).CompactionHorizon
+	horizon := n.CompactionHorizon
 	require.Zero(t, horizon())
 	recovered := func() bool {
 		s := n.Stats()

@@ -65,8 +65,8 @@ func (s *compactionSchedule) sampleRecent(now paxos.Time, revision int64) int64 
 
 // HistoryAge returns a lower bound for the age of the oldest revision that can still be read. It is
 // 0 if the node measures no ages.
-func (m *runningStateMachine) HistoryAge() time.Duration {
-	return time.Duration(m.node.historyAge.Load())
+func (n *Node) HistoryAge() time.Duration {
+	return time.Duration(n.historyAge.Load())
 }
 
 // ageOf returns a lower bound for the age of a revision.

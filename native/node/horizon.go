@@ -9,11 +9,12 @@ import (
 
 // CompactionHorizon returns the revision below which the history is compacted, or may soon be.
 // Package etcd uses it to tell whether a watch could resume at another node.
-func (m *runningStateMachine) CompactionHorizon() int64 {
+func (n *Node) CompactionHorizon() int64 {
+	m := n.machine
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stats := &m.latestSummary.Load().stats
-	scheduled := m.compactor.schedule.horizon(m.cfg.Now(), stats.Revision)
+	scheduled := m.compactor.schedule.horizon(n.cfg.Now(), stats.Revision)
 	return max(stats.CompactRevision, scheduled)
 }
 

@@ -85,7 +85,6 @@ func Open(c Config) (*Node, error) {
 	n.loadHandle = base.Load{
 		Config:   cfg,
 		Counters: n.engine.Counters(),
-		Machine:  m,
 		Health:   n.engine,
 	}.Handle()
 

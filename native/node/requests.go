@@ -132,6 +132,10 @@ func (n *Node) State() (store *kv.Store, changed <-chan struct{}, err error) {
 	return m.store.Clone(), m.storeChangedChan(), nil
 }
 
+// CopyStore is like State, but returns a copy even if the node serves no clients. It is for the
+// backup of a node that a rival has stopped.
+func (n *Node) CopyStore() *kv.Store { return n.machine.cloneStore() }
+
 // Stats returns the statistics of this node's store. It never blocks, and reflects every command
 // that the node has answered.
 func (n *Node) Stats() kv.Stats { return n.machine.latestSummary.Load().stats }

@@ -59,10 +59,6 @@ func (m *runningStateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 	return m.stateMachine.Freeze(slot)
 }
 
-// CopyStore returns a copy of the store, even if the node serves no clients. Package etcd uses it
-// for the backup of a node that a rival has stopped.
-func (m *runningStateMachine) CopyStore() *kv.Store { return m.cloneStore() }
-
 // InitialLevel implements base.InitialLeveler.
 func (m *runningStateMachine) InitialLevel() uint16 { return m.initialLevel }
 

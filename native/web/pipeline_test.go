@@ -7,12 +7,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/etcd"
+	"github.com/synodlab/synod/native/node"
 )
 
 func TestCrossOriginPageCannotAccessKeys(t *testing.T) {
+	n, err := node.Open(node.Config{Dir: t.TempDir(), Cluster: "test", Node: 1,
+		Peers: map[paxos.NodeID]string{1: "127.0.0.1:1"}, SegmentBytes: 8 << 20})
+	require.NoError(t, err)
+	defer n.Close()
+	frontend := etcd.NewFrontend(etcd.FromNode(n))
+	defer frontend.Stop()
+
 	o := Options{AnyHost: true, Hosts: []string{"node1.example"},
-		Pipeline: etcd.NewFrontend(nil).Pipeline()}
+		Pipeline: frontend.Pipeline()}
 	mux := http.NewServeMux()
 	o.registerKVWebSocket(mux)
 	code := func(host, origin string) int {

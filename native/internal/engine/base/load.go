@@ -12,7 +12,6 @@ import (
 type Load struct {
 	Config   *Config
 	Counters *Counters
-	Machine  Machine
 	Health   Health
 }
 

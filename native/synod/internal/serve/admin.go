@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -15,7 +14,6 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
-	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/node"
 )
@@ -79,8 +77,7 @@ func (b adminBackend) View() adminapi.View {
 		self.Alarms = append(self.Alarms, "CORRUPT")
 	}
 
-	machine := base.LoadOf(b.Node).Machine.(interface{ HistoryAge() time.Duration })
-	self.HistorySeconds = int64(machine.HistoryAge().Seconds())
+	self.HistorySeconds = int64(b.Node.HistoryAge().Seconds())
 
 	if files := b.tls.clientCerts; files != nil {
 		self.TLS = &adminapi.TLSState{

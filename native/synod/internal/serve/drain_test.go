@@ -14,8 +14,10 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/virtualtime"
+	"github.com/synodlab/synod/native/node"
 )
 
 // beginPut connects a client, and sends only the headers of a put on stream 1.
@@ -42,6 +44,11 @@ func beginPut(t *testing.T, f *etcd.Frontend) *http2.Framer {
 }
 
 func TestStopWaitsUpToASecondForItsClients(t *testing.T) {
+	n, err := node.Open(node.Config{Dir: t.TempDir(), Cluster: "test", Node: 1,
+		Peers: map[paxos.NodeID]string{1: "127.0.0.1:2380"}, SegmentBytes: 16 << 20})
+	require.NoError(t, err)
+	defer n.Close()
+
 	const ms, never = time.Millisecond, time.Hour
 	for name, c := range map[string]struct{ acknowledges, endsRequest, wait time.Duration }{
 		"a nearby client":  {5 * ms, ms, 90 * ms},
@@ -51,7 +58,8 @@ func TestStopWaitsUpToASecondForItsClients(t *testing.T) {
 		"a stuck request":  {5 * ms, never, time.Second},
 	} {
 		virtualtime.Test(t, func(t *testing.T) {
-			f := etcd.NewFrontend(struct{ etcd.Node }{})
+			// The node runs in real time, so the frontend must not wait for it.
+			f := etcd.NewFrontend(etcd.FromNode(n), etcd.RedirectClients(false))
 			defer f.Stop()
 			frames := beginPut(t, f)
 			var writing sync.Mutex
