@@ -51,7 +51,7 @@ func newTestCluster() *testCluster {
 		Window: 64, EntryBytes: 64, WindowBytes: 4096, BatchEntries: 16, BatchBytes: 1024}}
 	c := new(testCluster)
 	for i := range c.nodes {
-		config := paxos.Config{Node: paxos.NodeID(i), Seed: uint64(i), Rules: 2}
+		config := paxos.Config{Node: paxos.NodeID(i), Seed: uint64(i)}
 		rand.Read(config.Disk[:])
 		genesis.Founders[i] = config.Disk
 		c.nodes[i] = &node{testCluster: c, config: config}

@@ -67,7 +67,6 @@ func newNetwork(t *testing.T, name string, m mistake) *network {
 			Disk:     disk,
 			Seed:     uint64(i),
 			Election: 200 * millisecond,
-			Rules:    2,
 		}}
 		n.drivers[i].restart()
 	}

@@ -162,7 +162,7 @@ func (r *Replica) onPromise(m *Message) {
 
 	if r.proposer.promisedSlotsEnd[m.From] > covered {
 		r.elector.lastProgressAt = r.now
-		if r.config.Rules > 0 && r.role == Candidate && r.witnessStandby.witnesses.Has(m.From) {
+		if r.rulesVersion > 0 && r.role == Candidate && r.witnessStandby.witnesses.Has(m.From) {
 			// A witness reports only one batch for each Prepare, so do not back off from it while
 			// its replies bring new votes.
 			r.elector.retryTimers[m.From] = retryTimer{}

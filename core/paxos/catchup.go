@@ -72,7 +72,7 @@ func (r *Replica) onNonMemberMessage(m *Message) {
 	r.slowPathPending = true
 	if m.Kind == Beat {
 		r.notePeerContact(m)
-		if r.config.Rules >= 2 {
+		if r.rulesVersion >= 2 {
 			// The sender may be a replaced disk that has kept running. If its last status as a
 			// voter stayed in force, it could announce a leader or a candidate forever.
 			r.elector.peers[m.From].status = 0
@@ -409,7 +409,7 @@ func (r *Replica) learnEntries(m *Message) {
 		}
 	}
 
-	if r.config.Rules > 0 && r.preferredCatchupPeer(m.From) == m.From {
+	if r.rulesVersion > 0 && r.preferredCatchupPeer(m.From) == m.From {
 		r.catchup.source = catchupSourcePeer{m.From, m.Chosen, r.now}
 	}
 	r.continueCatchup(m, prev)

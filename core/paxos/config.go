@@ -25,7 +25,7 @@ type Config struct {
 	// is Election / 10.
 	Beat Time
 	// Delay is added to the election timeout, which makes this node less likely to become leader.
-	// It may be at most one hour. From rules 2 on, it does not apply while the node has lost votes.
+	// It may be at most one hour. It does not apply while the node has lost votes.
 	//
 	// Deprecated: A delay also prolongs the outage when only this node can lead. To prefer another
 	// node, call [Replica.Transfer] instead.
@@ -37,18 +37,46 @@ type Config struct {
 	// Contacts are nodes that receive this node's heartbeats in addition to the known voters. A new
 	// node that is not in any configuration yet uses them to find the cluster.
 	Contacts NodeSet
-	// Rules selects the version of the rules for progress. New programs should set it to 2. With 0,
-	// the replica follows the rules of release 0.3, so that earlier runs can be reproduced. Version
-	// 1 reports when a membership change is complete (see [Output.Settled]), fetches missed entries
-	// from one peer at a time, and recovers faster with a witness. Version 2 also stays available
-	// after a disk has lost votes (see [Replica.Replay]) and beside a replaced disk that keeps
-	// running, and replaces a crashed leader at once (see [Replica.Suspect]). Nodes with different
-	// rules work in one cluster, and a node may change its rules when it restarts.
+	// Rules should be left 0, which selects the newest rules for progress. A value of 2 also
+	// selects today's rules. [RulesOfRelease03] and [RulesOfRelease04] reproduce the runs of those
+	// releases. Nodes with different rules work in one cluster, and a node may change its rules
+	// when it restarts.
 	Rules uint8
 }
 
-// newestProtocolVersion is the highest valid value of Config.Rules.
-const newestProtocolVersion = 2
+// These values of [Config.Rules] select earlier rules for progress, with which stored recordings
+// and scenarios replay. They are as safe as the newest rules, but can leave a cluster unavailable.
+const (
+	// RulesOfRelease04 selects version 1 of the rules. It ignores [Replica.Suspect], and may elect
+	// no leader after a disk has lost votes, or beside a replaced disk that keeps running.
+	RulesOfRelease04 uint8 = 1
+	// RulesOfRelease03 selects version 0. In addition, it never reports [Output.Settled], fetches
+	// missed entries from several peers at once, and recovers more slowly with a witness.
+	RulesOfRelease03 uint8 = 255
+)
+
+// newestRulesVersion is the version of the rules that a Config selects by default.
+const newestRulesVersion = 2
+
+// rulesVersion returns the version of the rules that c selects. Versions count from 0, and
+// recordings store them.
+func (c *Config) rulesVersion() uint8 {
+	switch c.Rules {
+	case 0:
+		return newestRulesVersion
+	case RulesOfRelease03:
+		return 0
+	}
+	return c.Rules
+}
+
+// setRulesVersion makes c select the given version of the rules.
+func (c *Config) setRulesVersion(version uint8) {
+	c.Rules = version
+	if version == 0 {
+		c.Rules = RulesOfRelease03
+	}
+}
 
 const (
 	defaultElectionTimeout Time = 1_000_000_000
@@ -64,7 +92,8 @@ var (
 		"paxos: config: Beat must be positive and less than Election, Election must be at most an hour, and Delay must be between 0 and an hour")
 	errElectionTimeoutUnit = errors.New(
 		"paxos: config: Election must be at least a microsecond; its unit is nanoseconds")
-	errBadProtocolVersion   = errors.New("paxos: config: Rules must be 0, 1 or 2")
+	errUnknownRules = errors.New(
+		"paxos: config: Rules names an unknown version of the rules; leave it 0 for the newest")
 	errInvalidLeaseDuration = errors.New(
 		"paxos: config: Lease must be greater than 2 x Beat + Drift and at most an hour, and Drift must not be negative; set both to 0 to disable leases")
 )
@@ -88,8 +117,8 @@ func (c *Config) validate() error {
 	switch {
 	case c.Node >= MaxNodes:
 		return errInvalidOwnNodeID
-	case c.Rules > newestProtocolVersion:
-		return errBadProtocolVersion
+	case c.rulesVersion() > newestRulesVersion:
+		return errUnknownRules
 	case c.Election > 0 && c.Election < oneMicrosecond:
 		return errElectionTimeoutUnit
 	case c.Beat <= 0 || c.Beat >= c.Election || c.Election > oneHour:

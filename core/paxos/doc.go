@@ -129,8 +129,8 @@
 // A driver that knows which votes its disk has lost can report them (see [Replica.Replay]). The
 // replica then keeps accepting entries, but its promises leave out those slots, so no candidate
 // takes a lost vote for an empty slot. As a candidate, the replica counts a quorum for each slot
-// separately. Nodes that have lost different votes can therefore still elect a leader. With
-// rules 2, a leader fills the slots of lost votes even if it has no commands.
+// separately. Nodes that have lost different votes can therefore still elect a leader. A leader
+// fills the slots of lost votes even if it has no commands.
 //
 // # Two replicas and a witness
 //

@@ -80,7 +80,7 @@ func openLog(dir string, node int) *loggedNode {
 // start opens a replica, replays the log into it, executes the chosen entries, and starts it.
 func (n *loggedNode) start(genesis paxos.Genesis, node int) {
 	c := &paxos.Config{Genesis: genesis, Node: paxos.NodeID(node), Disk: n.disk,
-		Seed: uint64(node), Rules: 2}
+		Seed: uint64(node)}
 	var err error
 	n.Replica, err = paxos.Open(c)
 	check(err)

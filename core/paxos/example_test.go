@@ -24,7 +24,7 @@ func Example() {
 	var nodes [3]*paxos.Replica
 	for i := range nodes {
 		config := paxos.Config{Genesis: genesis, Node: paxos.NodeID(i), Disk: disks[i].id,
-			Seed: uint64(i), Rules: 2}
+			Seed: uint64(i)}
 		var err error
 		if nodes[i], err = paxos.Open(&config); err != nil {
 			panic(err)

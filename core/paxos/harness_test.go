@@ -23,11 +23,13 @@ func genesisOf(n int, limits Limits) Genesis {
 	return g
 }
 
+// configOf returns the Config of an initial member. It has the first version of the rules, and the
+// tests of what later versions add select those.
 func configOf(n int, id NodeID, limits Limits, seed uint64) Config {
 	g := genesisOf(n, limits)
 	return Config{Genesis: g, Node: id, Life: 1, Disk: g.Founders[id],
 		Seed:     seed*64 + uint64(id) + 1,
-		Election: 100 * millisecond, Beat: 10 * millisecond}
+		Election: 100 * millisecond, Beat: 10 * millisecond, Rules: RulesOfRelease03}
 }
 
 // A network is a seeded simulation of a cluster. It loses, duplicates, delays and reorders
@@ -162,9 +164,9 @@ func (w *network) start(nd *simNode) {
 		c.Life = 0
 	}
 	c.Delay, c.Lease = w.delay[nd.id], w.lease
-	c.Rules = uint8(w.seed>>(1+nd.id%2)) & 1 // some clusters have mixed rules
+	c.setRulesVersion(uint8(w.seed>>(1+nd.id%2)) & 1) // some clusters have mixed rules
 	if w.newestRules.Has(nd.id) {
-		c.Rules = newestProtocolVersion
+		c.Rules = newestRulesVersion
 	}
 	c.Contacts = NodeSet(1<<len(w.nodes) - 1)
 	if nd.r == nil {

@@ -10,11 +10,11 @@ package paxos
 // win it. Earlier releases ignore this part of a heartbeat.
 
 // resolvesLostVotes reports whether this node reports its lost votes, and fills those of its peers.
-func (r *Replica) resolvesLostVotes() bool { return r.config.Rules >= 2 }
+func (r *Replica) resolvesLostVotes() bool { return r.rulesVersion >= 2 }
 
 // adaptsElectionsToLostVotes reports whether this node avoids waiting for a candidate that cannot
 // win, and being one.
-func (r *Replica) adaptsElectionsToLostVotes() bool { return r.config.Rules >= 2 }
+func (r *Replica) adaptsElectionsToLostVotes() bool { return r.rulesVersion >= 2 }
 
 // slotsWithLostVotes returns the undecided slots up to the last one whose vote is still lost. The
 // result is empty if this node's promises have no gaps.

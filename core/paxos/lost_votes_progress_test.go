@@ -24,7 +24,7 @@ func networkWithNewestRules(t *testing.T, n int, nodes NodeSet, seed int64) *net
 // damagedSoloWithRules is like damagedSolo, with the given version of the rules.
 func damagedSoloWithRules(t *testing.T, rules uint8) *soloReplica {
 	c := configOf(3, 0, smallLimits(), 1)
-	c.Rules = rules
+	c.setRulesVersion(rules)
 	return withLostVote(t, 3, c)
 }
 

@@ -17,8 +17,8 @@ type Output struct {
 
 	// Settled is the newest configuration that is known to stay in effect even if all nodes lose
 	// power. A removed voter may be switched off once Settled has reached the configuration that
-	// removed it, provided that the voters of that configuration have set Config.Rules. After a
-	// restart, Settled can be lower until the voters have been heard. It is 0 if Config.Rules is 0.
+	// removed it. After a restart, Settled can be lower until the voters have been heard. Do not
+	// rely on it while any voter has [RulesOfRelease03].
 	Settled Era
 }
 
@@ -141,7 +141,7 @@ func (r *Replica) resumeBlockedWork() {
 		r.out.More = r.reproposing() && freesSpace
 	}
 
-	if r.config.Rules > 0 {
+	if r.rulesVersion > 0 {
 		r.advanceConfigTransition()
 	}
 }

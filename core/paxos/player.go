@@ -327,10 +327,16 @@ func (p *Player) playOpenReplicaEvent(kind byte, b []byte) error {
 		Drift:    Time(byteOrder.Uint64(b[59:])),
 		Contacts: NodeSet(byteOrder.Uint16(b[67:])),
 	}
+
+	var version uint8 // recordings before version 6 were all made with the first rules
 	if kind == eventOpenV6 {
-		c.Rules = b[len(b)-1]
+		version = b[len(b)-1]
 		b = b[:len(b)-1]
 	}
+	if version > newestRulesVersion {
+		return errUnknownRules
+	}
+	c.setRulesVersion(version)
 
 	n, err := DecodeGenesis(b[fixed:], &c.Genesis)
 	err = checkNoTrailingBytes(n, b[fixed:], err)

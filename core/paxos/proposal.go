@@ -154,7 +154,7 @@ func (r *Replica) onAccepted(m *Message) {
 		// Record that the peer is short of memory before counting its votes. If the votes get a
 		// slot chosen, advanceChosenPrefix then sends the peer the next slot.
 		r.onPeerWindowFull(m, m.Chosen)
-	} else if m.Round == ackStatusWitnessBufferFull && r.config.Rules > 0 {
+	} else if m.Round == ackStatusWitnessBufferFull && r.rulesVersion > 0 {
 		r.onPeerWindowFull(m, m.Span.Lo-1)
 	}
 

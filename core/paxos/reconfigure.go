@@ -33,7 +33,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		// Too many configurations are pending, so this one would be a no-op if it were chosen.
 		ref = Full
 		counter = RefusedFull
-	case r.config.Rules >= 2 && r.reincarnatesNeededDisk(m):
+	case r.rulesVersion >= 2 && r.reincarnatesNeededDisk(m):
 		// A disk has one incarnation at a time, so the earlier slots would lose its vote. The
 		// change is possible once they are chosen.
 		ref = Full

@@ -69,6 +69,7 @@ type Replica struct {
 	replicaBuffers
 
 	config       Config
+	rulesVersion uint8 // the version that config.Rules selects
 	clusterID    ClusterID
 	incarnations [MaxNodes]Life    // each node's incarnation in the newest configuration
 	memberships  membershipHistory // configurations of the slots that are not delivered yet
@@ -138,6 +139,7 @@ func (r *Replica) Reopen(c *Config) error {
 
 	*r = Replica{
 		config:         config,
+		rulesVersion:   config.rulesVersion(),
 		incarnation:    c.Life,
 		clusterID:      g.ID(),
 		replicaBuffers: r.replicaBuffers,
@@ -215,7 +217,7 @@ func (r *Replica) Receive(now Time, m *Message) (again bool) {
 	dropped := r.counters[DropWindow]
 	r.Step(now, m)
 	return r.counters[DropWindow] != dropped &&
-		(r.config.Rules == 0 || m.Span.Lo <= r.log.chosenPrefix+1+Slot(r.log.limits.Window))
+		(r.rulesVersion == 0 || m.Span.Lo <= r.log.chosenPrefix+1+Slot(r.log.limits.Window))
 }
 
 // step makes the checks that apply to all messages, and then dispatches m by kind. It checks the

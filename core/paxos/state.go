@@ -171,7 +171,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			uint64(s.replicationTarget), uint64(s.replicationTargetSetAt))
 	}
 
-	if r.config.Rules > 0 {
+	if r.rulesVersion > 0 {
 		t := &r.configTransition
 		dst = appendUint64s(dst, uint64(t.configEndLSN), uint64(t.previousChosenPrefix),
 			uint64(t.lastDurableConfig), uint64(c.source.node), uint64(c.source.chosenPrefix),

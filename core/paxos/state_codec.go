@@ -98,7 +98,7 @@ func (sc *stateCodec) visitReplica(r *Replica) {
 	if !sc.beforeVersion6 {
 		sc.visitVersion6Fields(r)
 	}
-	if r.config.Rules >= 2 { // only recordings of version 7 have these rules, and this field
+	if r.rulesVersion >= 2 { // only recordings of version 7 have these rules, and this field
 		sc.visitBools(&r.elector.leaderSuspected)
 	}
 

@@ -54,7 +54,7 @@ func requireFieldsEncoded(t *testing.T, bytesOf func(*Replica) []byte, but ...st
 	visit(soloWithWitness(t, 0).r)
 	visit(newSoloWithLease(t, 0).r)
 	visit(damagedSolo(t, 3).r)
-	visit(soloWithRules(t, newestProtocolVersion).r)
+	visit(soloWithRules(t, newestRulesVersion).r)
 	var missing []string
 	for path, changed := range seen {
 		if !changed {
@@ -69,6 +69,7 @@ func requireFieldsEncoded(t *testing.T, bytesOf func(*Replica) []byte, but ...st
 // field also excludes everything inside it.
 var excludedFields = map[string]string{
 	".config":                                  "never changes",
+	".rulesVersion":                            "derived from .config",
 	".clusterID":                               "derived from .config",
 	".counters":                                "never affects behavior",
 	".acceptor.log":                            "points to .log",

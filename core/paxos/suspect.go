@@ -13,15 +13,14 @@ package paxos
 // is the leader and the other followers suspect it too, one of them starts an election at once.
 //
 // It is only a hint, and is safe at any time. It never shortens a lease, and the next message from
-// the leader cancels it. It has no effect unless [Config.Rules] is at least 2. A driver that has no
-// such evidence need not call Suspect.
+// the leader cancels it. A driver that has no such evidence need not call Suspect.
 func (r *Replica) Suspect(now Time, n NodeID) {
 	r.now = max(r.now, now)
 	e := &r.elector
 	followsNode := r.isVoter && r.role == Follower && n < MaxNodes && n == e.leader
 	// If the leader's heartbeat has expired, the election timeout is already running.
 	expired := r.now-e.leaderHeardAt >= r.heartbeatTTL()
-	if r.config.Rules < 2 || !followsNode || expired {
+	if r.rulesVersion < 2 || !followsNode || expired {
 		return
 	}
 

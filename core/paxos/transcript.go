@@ -113,7 +113,7 @@ func (t *Transcript) Open(c *Config) {
 		uint64(c.Lease), uint64(c.Drift))
 	*t = byteOrder.AppendUint16(*t, uint16(c.Contacts))
 	*t = c.Genesis.AppendTo(*t)
-	*t = append(*t, c.Rules)
+	*t = append(*t, c.rulesVersion())
 	t.endEvent(at)
 }
 

@@ -9,7 +9,7 @@ import (
 // soloWithRules returns node 0 of a cluster of three.
 func soloWithRules(t *testing.T, rules uint8) *soloReplica {
 	c := configOf(3, 0, largeLimits(), 1)
-	c.Rules = rules
+	c.setRulesVersion(rules)
 	return soloOf(t, 3, c)
 }
 
@@ -107,6 +107,6 @@ func TestProtocolVersion0AnnouncesAReconfigurationWithoutADiskSync(t *testing.T)
 
 func TestUnknownProtocolVersionIsRefused(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
-	c.Rules = newestProtocolVersion + 1
-	require.ErrorIs(t, c.Check(), errBadProtocolVersion)
+	c.Rules = newestRulesVersion + 1
+	require.ErrorIs(t, c.Check(), errUnknownRules)
 }

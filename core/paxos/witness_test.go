@@ -212,7 +212,8 @@ func witnessRecovery(t *testing.T, rules uint8, own Slot) (phase1, phase2 Time) 
 	limits := Limits{Window: 32, EntryBytes: 1 << 10, WindowBytes: 15 << 10, BatchEntries: 4,
 		BatchBytes: 1 << 10}
 	w := newScriptedCluster(t, 3, 2, limits, func(c *Config) {
-		c.Genesis.Founders[2], c.Rules = WitnessDisk(7), rules
+		c.Genesis.Founders[2] = WitnessDisk(7)
+		c.setRulesVersion(rules)
 	})
 	var err error
 	w.witness, err = OpenWitness(limits, 1<<20, memWitnessStore{})

@@ -114,7 +114,7 @@ type multiPaxosCluster struct {
 	genesisConfig                      paxos.Genesis
 	electionTimeout, heartbeatInterval paxos.Time
 	leaseDuration                      paxos.Time // 0: there are no leases
-	livenessRulesVersion               uint8      // see paxos.Config.Rules
+	livenessRulesVersion               uint8      // the value of the option rules
 	readsSkipLog                       bool
 	readsLocally                       bool
 	readsReturnOnlyValue               bool               // a reply holds only the value

@@ -23,8 +23,9 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		Contacts: m.possibleMembers &^ m.witnesses,
 		Rules:    m.livenessRulesVersion,
 	}
-	if m.olderServers.Has(config.Node) && d.Last() == 0 {
-		config.Rules = 0
+	awaitsUpgrade := m.olderServers.Has(config.Node) && d.Last() == 0
+	if m.livenessRulesVersion == 0 || awaitsUpgrade {
+		config.Rules = paxos.RulesOfRelease03
 	}
 	if m.delayedServers.Has(config.Node) {
 		//lint:ignore SA1019 The field must keep working, so the simulators exercise it.

@@ -27,7 +27,6 @@ func main() {
 	c := paxos.Config{
 		Node:     paxos.NodeID(*node),
 		Seed:     uint64(startTime.UnixNano()),
-		Rules:    2,
 		Election: paxos.Time(500 * time.Millisecond),
 		Contacts: 1<<len(peerAddresses) - 1,
 	}

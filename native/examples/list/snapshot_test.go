@@ -19,7 +19,7 @@ import (
 func startLearner(t *testing.T) (snapshots [][]byte) {
 	genesis := paxos.Genesis{Name: "test", Limits: replicaLimits}
 	genesis.Founders[0] = paxos.DiskID{1}
-	voter, err := paxos.Open(&paxos.Config{Genesis: genesis, Disk: genesis.Founders[0], Rules: 2})
+	voter, err := paxos.Open(&paxos.Config{Genesis: genesis, Disk: genesis.Founders[0]})
 	require.NoError(t, err)
 	voter.Start(0)
 
@@ -45,7 +45,7 @@ func startLearner(t *testing.T) (snapshots [][]byte) {
 
 	t.Chdir(t.TempDir())
 	logFileName = "1.log"
-	replicaConfig = &paxos.Config{Genesis: genesis, Node: 1, Disk: paxos.DiskID{2}, Rules: 2}
+	replicaConfig = &paxos.Config{Genesis: genesis, Node: 1, Disk: paxos.DiskID{2}}
 	writeRecords(logFileName, os.O_CREATE, replicaConfig.Disk[:])
 	restart()
 	return snapshots

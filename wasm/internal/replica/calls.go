@@ -45,7 +45,6 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 			Contacts: paxos.NodeSet(contacts),
 			Seed:     uint64(seed),
 			Election: millisToNanos(election),
-			Rules:    2,
 		}
 		founders, rest := decodeDiskIDs(inputBuffer[:n])
 		name := rest[copy(c.Disk[:], rest):]
