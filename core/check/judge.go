@@ -8,8 +8,9 @@ type Config struct {
 
 	Servers, Proposers, Acceptors, Learners, Clients Set
 
-	// Witnesses are acceptors that do not know the configuration. A witness whose disk was wiped
-	// still responds, but its responses are not counted until a new configuration names it.
+	// Witnesses holds at most one acceptor, which does not know the configuration. A witness whose
+	// disk was wiped still responds, but its votes count only in the slots whose configuration
+	// lists the new disk.
 	Witnesses Set
 
 	// Quorum is the number of Acceptors that must accept a value under one proposal number to
@@ -246,7 +247,7 @@ func (j *Judge) onAccept(i int, r *trace.Record) (chosen bool) {
 	if j.cfg.Quorum == 0 {
 		return false
 	}
-	vote, fresh := j.votes.add(j.cfg.Acceptors, j.cfg.Quorum, i, r)
+	vote, fresh := j.votes.add(&j.cfg, i, r)
 	// A vote that completes no quorum chooses nothing, and cannot contradict a choice.
 	if vote == nil {
 		return false

@@ -38,10 +38,15 @@ func (j *Judge) checkPromise(i int, r *trace.Record) {
 	}
 }
 
-// readmitWipedAcceptors handles a new configuration with the given members. A member whose disk was
-// wiped counts as a new acceptor from now on, which has promised nothing. Until then, its old
-// promise still binds it (B-11).
-func (j *Judge) readmitWipedAcceptors(members Set) {
+// readmitWipedAcceptors handles a new configuration. A member whose disk was wiped counts as a new
+// acceptor from now on, which has promised nothing. Until then, its old promise still binds it
+// (B-11).
+func (j *Judge) readmitWipedAcceptors(config *memberConfig) {
+	members := config.members
+	// A configuration that was proposed before the wipe still lists the witness's lost disk.
+	if config.witnessDisk != j.votes.witnessDisk {
+		members &^= j.cfg.Witnesses
+	}
 	for again := members & j.votes.wipedNodes; again != 0; again &= again - 1 {
 		j.promisedBallots[again.lowestNode()] = promisedBallot{}
 	}

@@ -43,6 +43,9 @@ func (j *Judge) onTraceAnnotation(i int, r *trace.Record) {
 		j.waitingNodes.blockedForever = false
 	case trace.Wiped:
 		j.votes.wipedNodes = j.votes.wipedNodes.With(r.Node)
+		if j.cfg.Witnesses.Has(r.Node) {
+			j.votes.witnessDisk++
+		}
 		j.rounds.countInterferingFault()
 	case trace.Pauses, trace.Corrupts:
 		j.rounds.countInterferingFault()

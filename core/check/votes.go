@@ -19,10 +19,11 @@ type voteTable struct {
 	firstChosenByValue []int32   // by value: 1 + its first index in chosenValues; 0 if none
 	chosenIndex        hashTable // by slot and value: index in chosenValues
 	configs            []memberConfig
-	wipedNodes         Set   // nodes that lost their disk and have not been readmitted yet
-	readmittedNodes    Set   // wiped nodes that a later configuration named again
-	highestSlot        int64 // the highest slot of an accept, counted or not
-	configArrivedLate  bool  // a configuration became known after an accept that it governs
+	wipedNodes         Set    // nodes that lost their disk and have not been readmitted yet
+	readmittedNodes    Set    // wiped nodes that a later configuration named again
+	witnessDisk        uint32 // the witness's current disk, which is the number of its wipes
+	highestSlot        int64  // the highest slot of an accept, counted or not
+	configArrivedLate  bool   // a configuration became known after an accept that it governs
 }
 
 // voteTally is one value under one number, and the nodes that accepted it.
@@ -36,32 +37,36 @@ type voteTally struct {
 
 // memberConfig is a configuration: the members and the quorum from a slot on.
 type memberConfig struct {
-	firstSlot int64
-	members   Set
-	quorum    int
+	firstSlot   int64
+	members     Set
+	quorum      int
+	witnessDisk uint32 // the disk that it lists for its witness
 }
 
 // add counts the accept r. If r completes a quorum, add returns the vote, and fresh reports whether
 // this is the first time that the value is chosen in its slot.
-func (t *voteTable) add(
-	acceptors Set, quorum int, i int, r *trace.Record,
-) (done *voteTally, fresh bool) {
+func (t *voteTable) add(run *Config, i int, r *trace.Record) (done *voteTally, fresh bool) {
 	t.highestSlot = max(t.highestSlot, r.Slot)
+	config := memberConfig{members: run.Acceptors, quorum: run.Quorum}
 	for _, e := range t.configs {
 		if e.firstSlot <= r.Slot {
-			acceptors = e.members
-			quorum = e.quorum
+			config = e
 		}
 	}
 
 	// Ignore an accept from a node that is not a member of the slot's configuration (B-47).
-	if !acceptors.Has(r.Node) {
+	if !config.members.Has(r.Node) {
+		return nil, false
+	}
+	// A witness answers in every slot, but only the disk that the configuration lists is a member.
+	// Any other acceptor must itself refuse to vote with the wrong disk, so its vote counts (B-11).
+	if run.Witnesses.Has(r.Node) && config.witnessDisk != t.witnessDisk {
 		return nil, false
 	}
 
 	v := t.getOrCreate(r)
 	v.acceptors = v.acceptors.With(r.Node)
-	if v.chosen || (v.acceptors&acceptors).Len() < quorum {
+	if v.chosen || (v.acceptors&config.members).Len() < config.quorum {
 		return nil, false
 	}
 	v.chosen = true
@@ -112,6 +117,7 @@ func (t *voteTable) reset() {
 	t.configs = t.configs[:0]
 	t.wipedNodes = 0
 	t.readmittedNodes = 0
+	t.witnessDisk = 0
 	t.highestSlot = trace.NoNumber
 	t.configArrivedLate = false
 	t.index.reset()
@@ -125,6 +131,7 @@ func (t *voteTable) copyFrom(o *voteTable) {
 	t.configs = cloneSliceInto(t.configs, o.configs)
 	t.wipedNodes = o.wipedNodes
 	t.readmittedNodes = o.readmittedNodes
+	t.witnessDisk = o.witnessDisk
 	t.highestSlot = o.highestSlot
 	t.configArrivedLate = o.configArrivedLate
 	t.index.copyFrom(&o.index)
@@ -164,7 +171,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 		return
 	}
 
-	e := memberConfig{firstSlot: r.Slot}
+	e := memberConfig{firstSlot: r.Slot, witnessDisk: r.WitnessDisk}
 	named := 0
 	e.members, named = j.parseNodeNames(j.traceLog.Names.Bytes(r.Value))
 	e.quorum = named/2 + 1
@@ -184,7 +191,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	j.votes.configs = append(j.votes.configs, memberConfig{})
 	copy(j.votes.configs[at+1:], j.votes.configs[at:])
 	j.votes.configs[at] = e
-	j.readmitWipedAcceptors(e.members)
+	j.readmitWipedAcceptors(&e)
 }
 
 // parseNodeNames returns the nodes that text names, and how many names it has.

@@ -432,7 +432,8 @@ func (m *multiPaxosServer) traceRoleChange(out *sim.Out) {
 		if m.acceptQuorum != 0 {
 			quorum = int64(g.Members.Accept())
 		}
-		out.ConfigureQuorum(int64(g.From), int64(g.Era), m.runConfig.Log.Names.Of(names), quorum)
+		out.ConfigureQuorum(int64(g.From), int64(g.Era), m.runConfig.Log.Names.Of(names), quorum,
+			witnessDiskNumber(&g.Members))
 	}
 }
 

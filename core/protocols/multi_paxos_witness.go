@@ -39,6 +39,17 @@ func (m *multiPaxosServer) incarnationOfWitness(n paxos.NodeID) paxos.Life {
 	return 0
 }
 
+// witnessDiskNumber returns how often the witness had been wiped when it got the disk that members
+// lists, or 0 if there is no witness. A simulated witness makes its disk ID from that count.
+func witnessDiskNumber(members *paxos.Members) uint32 {
+	n := members.Witnesses().Next(0)
+	if n == paxos.NoNode {
+		return 0
+	}
+	disk := members.Disk(n)
+	return binary.LittleEndian.Uint32(disk[:])
+}
+
 // witnessServer drives a paxos.Witness and implements its storage. It writes all rows as one disk
 // record. The simulator holds the witness's replies until that record is durable, as the runtime of
 // a Cloudflare Durable Object does.

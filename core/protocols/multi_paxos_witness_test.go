@@ -101,3 +101,39 @@ expect safe
 		requirePassed(t, "protocol multi-paxos window=1 witness=S3 keep="+keep+cut)
 	}
 }
+
+// S1 chooses slot 1 with the witness, and then replaces the witness's disk. S2 has missed all that,
+// and leads under an older ballot, which the new disk accepts in slot 1.
+func TestVoteOfAWitnessCountsOnlyWhereItsDiskIsListed(t *testing.T) {
+	requirePassed(t, `protocol multi-paxos witness=S3 rules=2 damage=report repair=disk
+servers S1..S3
+clients C1
+machine kv
+seed 1799143501024246
+timeout 1000ms..2000ms
+schedule by-hand
+deliver every request
+timeout S1 election
+S2 leads
+deliver all prepare S2 -> S1
+S1 leads
+lose all prepare S1 -> S2
+deliver all prepare S1 -> S3
+deliver all promise S3 -> S1
+members S1
+deliver all accept S1 -> S3
+wipe S3
+members S1 S3
+lose all accept
+restart S3
+C1 sends put(k,late) to S2
+try lose all beat
+run 12ms
+cut S1 -> S2
+run 1s
+expect sent accepted S3 -> S2 > 0
+expect S3.promised = 2
+expect S2.executed = 0
+expect not chosen put(k,late)
+`)
+}

@@ -113,16 +113,18 @@ func (o *Out) Refuse(owner Node, n, higher int64) {
 // Configure records a new configuration, which applies from the given slot on or in view number n.
 // members is a space-separated list of node names.
 func (o *Out) Configure(slot, n int64, members Value) {
-	o.ConfigureQuorum(slot, n, members, NoNumber)
+	o.ConfigureQuorum(slot, n, members, NoNumber, 0)
 }
 
-// ConfigureQuorum is Configure with the size of the accept quorum; NoNumber means a majority.
-func (o *Out) ConfigureQuorum(slot, n int64, members Value, quorum int64) {
+// ConfigureQuorum is Configure with the size of the accept quorum, where NoNumber means a majority,
+// and with the disk of the configuration's witness, which [trace.Record] describes.
+func (o *Out) ConfigureQuorum(slot, n int64, members Value, quorum int64, witnessDisk uint32) {
 	r := trace.New(trace.Configure, NoNode)
 	r.Slot = slot
 	r.Ballot = n
 	r.Value = members
 	r.VBallot = quorum
+	r.WitnessDisk = witnessDisk
 	o.emitTraceRecord(r)
 }
 

@@ -97,7 +97,10 @@ type Record struct {
 	Kind    Kind
 	Type    uint8 // kind of the message plus 1, an index into Log.Kinds
 	_       [3]uint8
-	_       uint32
+
+	// WitnessDisk identifies the disk that a Configure record lists for its witness, as the number
+	// of wipes that came before that disk. Only the checker reads it, and a trace's JSON omits it.
+	WitnessDisk uint32
 }
 
 // blankRecord is a record in which every field is absent.
