@@ -3,6 +3,7 @@ package fuzz
 import (
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -132,6 +133,10 @@ func (a *adversary) replayPlan() {
 
 // takeStep executes a scenario line and adds it to the plan. It does nothing once the plan is full.
 func (a *adversary) takeStep(words ...string) {
+	// An empty word is an empty set of servers, so the step has nobody to act on.
+	if slices.Contains(words, "") {
+		return
+	}
 	if a.failure == nil && a.scenarioTextBytes < maxPlanBytes {
 		line := strings.Join(words, " ")
 		a.plan.Steps = append(a.plan.Steps, Step{Text: line, Try: true})

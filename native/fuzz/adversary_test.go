@@ -53,3 +53,12 @@ func TestAdversarialFailureShrinksToAReproducingScenario(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, v.Passed)
 }
+
+func TestAdversarySkipsAStepWithoutARecipient(t *testing.T) {
+	p := &Plan{Seed: 1, ByHand: true, Protocol: Shipping, Servers: 3, Clients: []int{1}}
+	outcome := NewRunner().runMoves(p, false, func(a *adversary) {
+		a.takeStep("deliver all read S1 ->", nodeSet(0).String())
+	})
+	require.Nil(t, outcome.Failure)
+	require.Empty(t, p.Steps)
+}
