@@ -3,7 +3,6 @@ package rsm
 import (
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -14,19 +13,16 @@ import (
 
 func TestEveryStyleOfMachineSurvivesUpgradesRestartsAndGrowth(t *testing.T) {
 	testenv.Soak(t)
-	testenv.DisableCache()
 	t.Parallel()
-	current := filepath.Join(t.TempDir(), "styles.exe")
-	runProgram(t, "go", "build", "-o", current, "./testdata/styles")
-	founders := map[string]string{"today": current, "0.5": buildWithRelease(t, "0.5", "styles"),
-		"0.6": buildWithRelease(t, "0.6", "styles")}
+	previous, current := buildWithBothReleases(t, "styles")
+	founders := map[string]string{"this release": current, "the previous release": previous}
 	for style := range strings.SplitSeq(runProgram(t, current), "\n") {
 		for _, c := range []struct {
 			release string
 			version int // at 2, the code is ahead of the version in effect
 		}{
-			{"today", 0}, {"today", 1}, {"today", 2},
-			{"0.5", 0}, {"0.5", 1}, {"0.6", 0}, {"0.6", 1},
+			{"this release", 0}, {"this release", 1}, {"this release", 2},
+			{"the previous release", 0}, {"the previous release", 1},
 		} {
 			name := fmt.Sprintf("%s/version %d from %s", style, c.version, c.release)
 			t.Run(name, func(t *testing.T) {

@@ -2,7 +2,7 @@
 // contract of package rsm. It adds rows, and panics unless every node serves the rows of all starts
 // so far. The arguments are the nodes' addresses. Without arguments, it lists the styles.
 //
-// A test builds it with several releases.
+// A test builds it with this release and with the previous one.
 package main
 
 import (
