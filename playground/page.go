@@ -42,11 +42,6 @@ type Options struct {
 	PublicURL string
 }
 
-// Built reports whether this binary contains the page.
-//
-// Deprecated: Every binary contains the page, so Built always returns true.
-func Built() bool { return true }
-
 // Handler serves the embedded page. Mount it at a path that ends in a slash, and strip that path
 // from requests. To show a real cluster, serve your own cluster.json instead of passing that
 // request to the handler.

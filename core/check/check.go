@@ -100,9 +100,6 @@ var propertyNames = [numProperties]string{
 // caller may keep it.
 func Names() []string { return append([]string(nil), propertyNames[:]...) }
 
-// Known reports whether name is the name of a property.
-func Known(name string) bool { return findProperty(name) < numProperties }
-
 // Safety reports whether name is a safety property, one that stays violated once a record has
 // violated it. The other properties describe a run up to a given moment, and most take a parameter.
 func Safety(name string) bool { return findProperty(name) <= lastSafetyProperty }

@@ -81,10 +81,10 @@ func TestPropertyNamesAreKnownAndListSafetyFirst(t *testing.T) {
 	all := Names()
 	require.Len(t, all, 22)
 	for i, name := range all {
-		require.True(t, Known(name), name)
+		require.Less(t, findProperty(name), numProperties, name)
 		require.Equal(t, i < 17, Safety(name), name)
 	}
-	require.False(t, Known("consistency"))
+	require.Equal(t, numProperties, findProperty("consistency"))
 	require.False(t, Safety("consistency"))
 }
 

@@ -24,9 +24,9 @@ func TestCompleteRoundSatisfiesAllApplicableChecks(t *testing.T) {
 	r.requireStatus(NotApplicable, "order", "prefix", "once", "reply-durable", "lock",
 		"one-primary", "atomic", "linearizable", "livelock", "blocked", "all-execute")
 	require.Empty(t, r.violations)
-	event, ok := r.judge.ChosenValue(r.intern("red"))
-	require.True(t, ok)
-	require.Equal(t, 5, event)
+	require.Len(t, r.judge.votes.chosenValues, 1)
+	require.Equal(t, r.intern("red"), r.judge.votes.chosenValues[0].Value)
+	require.Equal(t, 5, r.judge.votes.chosenValues[0].Event)
 	require.Equal(t, "chosen", r.log.Names.Text(r.log.Records[5].Note))
 	require.Equal(t, []Choice{{Slot: noSlot, Ballot: 1, Value: r.intern("red"), Event: 5}},
 		r.judge.Chosen())
@@ -84,8 +84,9 @@ func TestVotesOfDifferentBallotsDoNotFormAQuorum(t *testing.T) {
 	r := newTrace(t).issues(c1, "v").issues(c2, "w").accepts(s1, 1, "v").accepts(s2, 2, "v").
 		accepts(s3, 3, "w")
 	r.requireStatus(NotApplicable, "chosen-once")
-	_, ok := r.judge.ChosenValue(r.intern("v"))
-	require.False(t, ok)
+	for _, chosen := range r.judge.votes.chosenValues {
+		require.NotEqual(t, r.intern("v"), chosen.Value)
+	}
 }
 
 func TestVoteCastTwiceCountsOnce(t *testing.T) {
@@ -109,11 +110,11 @@ func TestConfigurationChangesTheQuorumFromItsSlotOn(t *testing.T) {
 	r.add(rec)
 	r.acceptsIn(4, s1, 1, "a").acceptsIn(4, s2, 1, "a")
 	r.acceptsIn(5, s1, 1, "b").acceptsIn(5, s2, 1, "b")
-	_, before := r.judge.ChosenAt(r.intern("a"), 4)
-	_, after := r.judge.ChosenAt(r.intern("b"), 5)
+	_, before := r.chosenAt("a", 4)
+	_, after := r.chosenAt("b", 5)
 	require.True(t, before)
 	require.False(t, after)
-	event, ok := r.acceptsIn(5, c2, 1, "b").judge.ChosenAt(r.intern("b"), 5)
+	event, ok := r.acceptsIn(5, c2, 1, "b").chosenAt("b", 5)
 	require.True(t, ok)
 	require.Equal(t, 5, event)
 }
@@ -220,4 +221,13 @@ func TestReadmittingAWipedAcceptorKeepsOthersPromises(t *testing.T) {
 		r.add(rec).promises(trace.Node(slot), 2)
 	}
 	r.requireStatus(Holds, "promise")
+}
+
+// chosenAt returns the index of the accept record that made a value chosen in a slot.
+func (r *checkedTrace) chosenAt(value string, slot int64) (event int, ok bool) {
+	at, ok := r.judge.votes.findChosen(r.intern(value), slot)
+	if !ok {
+		return -1, false
+	}
+	return r.judge.votes.chosenValues[at].Event, true
 }

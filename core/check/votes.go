@@ -13,17 +13,16 @@ type Choice struct {
 // voteTable holds every accept of the run, grouped by slot, proposal number and value. It is
 // independent of the nodes' own state, so a vote still counts after the acceptor has forgotten it.
 type voteTable struct {
-	tallies            []voteTally
-	index              hashTable // by slot and ballot: index of the latest tally
-	chosenValues       []Choice
-	firstChosenByValue []int32   // by value: 1 + its first index in chosenValues; 0 if none
-	chosenIndex        hashTable // by slot and value: index in chosenValues
-	configs            []memberConfig
-	wipedNodes         Set    // nodes that lost their disk and have not been readmitted yet
-	readmittedNodes    Set    // wiped nodes that a later configuration named again
-	witnessDisk        uint32 // the witness's current disk, which is the number of its wipes
-	highestSlot        int64  // the highest slot of an accept, counted or not
-	configArrivedLate  bool   // a configuration became known after an accept that it governs
+	tallies           []voteTally
+	index             hashTable // by slot and ballot: index of the latest tally
+	chosenValues      []Choice
+	chosenIndex       hashTable // by slot and value: index in chosenValues
+	configs           []memberConfig
+	wipedNodes        Set    // nodes that lost their disk and have not been readmitted yet
+	readmittedNodes   Set    // wiped nodes that a later configuration named again
+	witnessDisk       uint32 // the witness's current disk, which is the number of its wipes
+	highestSlot       int64  // the highest slot of an accept, counted or not
+	configArrivedLate bool   // a configuration became known after an accept that it governs
 }
 
 // voteTally is one value under one number, and the nodes that accepted it.
@@ -79,9 +78,6 @@ func (t *voteTable) add(run *Config, i int, r *trace.Record) (done *voteTally, f
 	t.chosenIndex.set(r.Slot, int64(r.Value), len(t.chosenValues))
 	t.chosenValues = append(t.chosenValues,
 		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
-	if f := growToIndex(&t.firstChosenByValue, int(r.Value)); *f == 0 {
-		*f = int32(len(t.chosenValues))
-	}
 	return v, true
 }
 
@@ -113,7 +109,6 @@ func (t *voteTable) findChosen(v trace.Value, slot int64) (choice int, ok bool) 
 func (t *voteTable) reset() {
 	t.tallies = t.tallies[:0]
 	t.chosenValues = t.chosenValues[:0]
-	t.firstChosenByValue = t.firstChosenByValue[:0]
 	t.configs = t.configs[:0]
 	t.wipedNodes = 0
 	t.readmittedNodes = 0
@@ -127,7 +122,6 @@ func (t *voteTable) reset() {
 func (t *voteTable) copyFrom(o *voteTable) {
 	t.tallies = cloneSliceInto(t.tallies, o.tallies)
 	t.chosenValues = cloneSliceInto(t.chosenValues, o.chosenValues)
-	t.firstChosenByValue = cloneSliceInto(t.firstChosenByValue, o.firstChosenByValue)
 	t.configs = cloneSliceInto(t.configs, o.configs)
 	t.wipedNodes = o.wipedNodes
 	t.readmittedNodes = o.readmittedNodes
@@ -141,23 +135,6 @@ func (t *voteTable) copyFrom(o *voteTable) {
 // Chosen returns the chosen values in the order in which they were chosen, each once per slot. The
 // slice is valid until the next record. It is empty if Config.Quorum is 0.
 func (j *Judge) Chosen() []Choice { return j.votes.chosenValues }
-
-// ChosenValue returns the index of the accept record that first made v chosen, in any slot.
-func (j *Judge) ChosenValue(v trace.Value) (event int, ok bool) {
-	if int(v) >= len(j.votes.firstChosenByValue) || j.votes.firstChosenByValue[v] == 0 {
-		return -1, false
-	}
-	return j.votes.chosenValues[j.votes.firstChosenByValue[v]-1].Event, true
-}
-
-// ChosenAt returns the index of the accept record that made v chosen in the given slot.
-func (j *Judge) ChosenAt(v trace.Value, slot int64) (event int, ok bool) {
-	at, ok := j.votes.findChosen(v, slot)
-	if !ok {
-		return -1, false
-	}
-	return j.votes.chosenValues[at].Event, true
-}
 
 // onConfigure handles a Configure record. A configuration with a slot governs that slot and all
 // later ones. Its Value lists the members, separated by spaces, and VBallot is the accept quorum,

@@ -30,7 +30,7 @@ func TestWitnessCountsOnlyInSlotsThatListItsDisk(t *testing.T) {
 
 		for slot, listed := range map[int64]uint32{1: 0, 10: 0, 19: 0, 20: 1, 29: 1, 30: 2} {
 			r.acceptsIn(slot, s1, 1, "red").acceptsIn(slot, s3, 1, "red")
-			_, chosen := r.judge.ChosenAt(r.intern("red"), slot)
+			_, chosen := r.chosenAt("red", slot)
 			require.Equal(t, listed == wipes, chosen, "slot %d after %d wipes", slot, wipes)
 		}
 	}

@@ -159,21 +159,6 @@ func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 // lifelines.
 const marginAfterLastEvent = 56
 
-// EventAt returns the index of the last record that playback has reached when its cursor is at
-// position x on the time axis. It returns -1 if there is none.
-func (d *Diagram) EventAt(x int32) int {
-	lo, hi := 0, len(d.Head)
-	for lo < hi {
-		mid := int(uint(lo+hi) >> 1)
-		if d.Head[mid] <= x {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
-	}
-	return lo - 1
-}
-
 // Rows returns the number of lifelines.
 func (d *Diagram) Rows() int { return d.rowCount }
 

@@ -217,18 +217,6 @@ func TestEventSymbolsOnOneNodeKeepAMinimumDistance(t *testing.T) {
 	})
 }
 
-func TestEventAtFindsTheLastEventLeftOfAPosition(t *testing.T) {
-	var d Diagram
-	d.Layout(duelTrace().Log, nil)
-	require.Equal(t, -1, d.EventAt(-1))
-	require.Equal(t, len(d.X)-1, d.EventAt(d.Width))
-	for i := range d.Head {
-		k := d.EventAt(d.Head[i])
-		require.GreaterOrEqual(t, k, i)
-		require.Equal(t, d.Head[i], d.Head[k])
-	}
-}
-
 func TestIdleTimeIsCollapsedAndLabeledWithItsDuration(t *testing.T) {
 	s := newTrace("S1", "S2")
 	s.event(trace.Lead, 0)

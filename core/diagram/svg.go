@@ -16,7 +16,6 @@ type SVG struct {
 	To    int
 	Max   int // maximum number of records to draw; 0: 2,000
 	Theme Theme
-	Uncut bool // has no effect, because every picture wraps its texts
 }
 
 // Theme is the background of a picture.

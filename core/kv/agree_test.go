@@ -11,7 +11,7 @@ import (
 func maybeCloneOrRestore(t *rapid.T, s *Store) *Store {
 	switch rapid.IntRange(0, 9).Draw(t, "fate") {
 	case 0:
-		restored, err := Restore(s.AppendState(nil))
+		restored, err := restoreStore(s.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, s.Stats(), restored.Stats())
 		require.Equal(t, s.Hash(), restored.Hash(), "the sum from nothing is the sum kept")

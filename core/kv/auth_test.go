@@ -158,14 +158,14 @@ func TestSnapshotAndStateHashIncludeUsers(t *testing.T) {
 		changeAuth(t, s, c)
 		require.NotEqual(t, hash, s.Hash())
 		state := s.AppendState(nil)
-		again, err := Restore(state)
+		again, err := restoreStore(state)
 		require.NoError(t, err)
 		require.Equal(t, state, again.AppendState(nil))
 		require.Equal(t, OK, do(t, again, asCaller(ann, put("a", "v"))).Code)
 		for i := range min(len(state), 200) {
 			damaged := bytes.Clone(state)
 			damaged[i] ^= 1
-			_, err := Restore(damaged)
+			_, err := restoreStore(damaged)
 			require.Error(t, err, i)
 		}
 	}

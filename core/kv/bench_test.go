@@ -144,7 +144,7 @@ func BenchmarkRestore(b *testing.B) {
 	b.SetBytes(int64(len(state)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Restore(state); err != nil {
+		if _, err := restoreStore(state); err != nil {
 			b.Fatal(err)
 		}
 	}

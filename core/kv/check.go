@@ -48,25 +48,6 @@ func (r *Request) Check() Code {
 	return OK
 }
 
-// LongestKey returns the length of the longest key or range end in r. If r was refused as TooLarge,
-// use it to find out whether a key was the cause.
-func (r *Request) LongestKey() int {
-	longest := max(len(r.Range.Key), len(r.Range.End), len(r.Put.Key),
-		len(r.Delete.Key), len(r.Delete.End))
-	if r.Txn == nil {
-		return longest
-	}
-	for i := range r.Txn.Compare {
-		longest = max(longest, len(r.Txn.Compare[i].Key), len(r.Txn.Compare[i].End))
-	}
-	for _, branch := range [2][]Request{r.Txn.Success, r.Txn.Failure} {
-		for i := range branch {
-			longest = max(longest, branch[i].LongestKey())
-		}
-	}
-	return longest
-}
-
 // checkOp validates one operation at the given transaction depth. opsLeft is the part of MaxTxnOps
 // that the enclosing transactions have not used, and total is the running count for MaxTotalOps.
 func (r *Request) checkOp(b *commandLimits, opsLeft, depth int, total *int) Code {

@@ -66,7 +66,7 @@ func TestStoreAndItsClonesAllowConcurrentWrites(t *testing.T) {
 		}
 		done.Wait()
 		for i := range stores {
-			alone, err := Restore(state)
+			alone, err := restoreStore(state)
 			require.NoError(t, err)
 			require.Equal(t, applyClientCommands(alone, round, uint64(i)), got[i])
 		}

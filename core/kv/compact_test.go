@@ -106,7 +106,7 @@ func TestCompactionFreesTheSpaceOfDeletedKeys(t *testing.T) {
 	do(t, s, Request{Op: OpCompact, Revision: gone.Revision})
 	for s.Sweeping() {
 		do(t, s, get("a", ""))
-		again, err := Restore(s.AppendState(nil))
+		again, err := restoreStore(s.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, s.Hash(), again.Hash())
 		s = again

@@ -32,17 +32,17 @@ func TestSnapshotStoresTheFeatureLevelOnlyIfRaised(t *testing.T) {
 	require.NotEqual(t, hash, s.Hash())
 	state := s.AppendState(nil)
 	require.Equal(t, byte(3), state[0])
-	again, err := Restore(state)
+	again, err := restoreStore(state)
 	require.NoError(t, err)
 	require.Equal(t, uint16(700), again.Level())
 	require.Equal(t, s.Hash(), again.Hash())
 	for _, first := range []byte{0, 1, 2, 4} {
 		state[0] = first
-		_, err := Restore(state)
+		_, err := restoreStore(state)
 		require.Error(t, err)
 	}
 	plain[0] = 3
-	_, err = Restore(plain)
+	_, err = restoreStore(plain)
 	require.Error(t, err)
 }
 

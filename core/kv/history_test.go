@@ -55,7 +55,7 @@ func TestStoreRebuiltFromHistoryMatchesTheOriginal(t *testing.T) {
 		require.Equal(t, observableState(t, s), observableState(t, again))
 		require.Equal(t, s.Stats().Keys, again.Stats().Keys)
 		// The rebuilt store must be consistent, and must behave like the original from here on.
-		restored, err := Restore(again.AppendState(nil))
+		restored, err := restoreStore(again.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, again.Hash(), restored.Hash())
 		for _, r := range []Request{
@@ -151,7 +151,7 @@ func TestStoreRebuiltFromHistoryKeepsAKeyWhoseLeaseIsGone(t *testing.T) {
 	require.Equal(t, Stats{Revision: 1_000, CompactRevision: 1_000, Keys: 1, Versions: 1, Bytes: 1},
 		s.Stats())
 	require.Zero(t, do(t, s, get("a", "")).KVs[0].Lease)
-	restored, err := Restore(s.AppendState(nil))
+	restored, err := restoreStore(s.AppendState(nil))
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(s.AppendState(nil), restored.AppendState(nil)))
 }

@@ -39,15 +39,6 @@ func NewLoader() *Loader { return &Loader{} }
 // versions, so it needs little memory. Only the Level, Limits and Stats of its Store may be used.
 func NewVerifier() *Loader { return &Loader{verifyOnly: true} }
 
-// Restore returns the store that AppendState encoded. It copies state. The error is a *FormatError.
-func Restore(state []byte) (*Store, error) {
-	l := NewLoader()
-	if _, err := l.Write(state); err != nil {
-		return nil, err
-	}
-	return l.Store()
-}
-
 // Write implements io.Writer. It reads the next bytes of the snapshot and does not retain p. An
 // error is a *FormatError, and all later calls return the same error.
 func (l *Loader) Write(p []byte) (n int, err error) {

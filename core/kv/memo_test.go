@@ -21,7 +21,7 @@ func TestClusterMetadataIsSwappedAtomicallyAndSnapshotted(t *testing.T) {
 	require.False(t, do(t, s, swap("", "a")).Succeeded)
 	require.NotEqual(t, without, s.Hash())
 
-	s, err := Restore(s.AppendState(nil))
+	s, err := restoreStore(s.AppendState(nil))
 	require.NoError(t, err)
 	require.Equal(t, largest, s.Memo())
 	require.True(t, do(t, s, swap(largest, "")).Succeeded)

@@ -54,7 +54,7 @@ func TestLargeCommandsAreRefusedBelowTheirFeatureLevel(t *testing.T) {
 		s := storeAtLargeLevel(t)
 		require.Equal(t, OK, do(t, s, r).Code)
 		require.EqualValues(t, 2, s.Stats().Revision)
-		copied, err := Restore(s.AppendState(nil))
+		copied, err := restoreStore(s.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, s.Hash(), copied.Hash())
 	}
@@ -69,7 +69,7 @@ func TestMultipartCommandAppliesAtomically(t *testing.T) {
 		require.Equal(t, OK, do(t, s, parts[i]).Code)
 		require.Equal(t, OK, do(t, s, put("small", "v")).Code)
 		require.Empty(t, do(t, s, get("big", "")).KVs)
-		copied, err := Restore(s.AppendState(nil))
+		copied, err := restoreStore(s.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, s.Hash(), copied.Hash())
 		s = copied
@@ -123,7 +123,7 @@ func TestStoreHoldsAMillionLeasesAtFeatureLevel4(t *testing.T) {
 		command = AppendRequest(command[:0], &r)
 		response = s.Apply(command, response[:0])
 	}
-	copied, err := Restore(s.AppendState(nil))
+	copied, err := restoreStore(s.AppendState(nil))
 	require.NoError(t, err)
 	require.Equal(t, 1_000_000, copied.Stats().Leases)
 	require.Equal(t, s.Hash(), copied.Hash())
@@ -140,7 +140,7 @@ func TestGoldenSnapshotOfFeatureLevel4CanStillBeRestored(t *testing.T) {
 	stored, err := os.ReadFile("testdata/level4.snapshot")
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(stored, s.AppendState(nil)))
-	s, err = Restore(stored)
+	s, err = restoreStore(stored)
 	require.NoError(t, err)
 	require.Equal(t, OK, do(t, s, parts[1]).Code)
 	require.Equal(t, "some value", string(do(t, s, get("key", "")).KVs[0].Value))

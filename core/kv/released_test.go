@@ -28,7 +28,7 @@ func TestSnapshotsOfEarlierReleasesAreReadAndWrittenUnchanged(t *testing.T) {
 		reports := testenv.ReadJSON[[]snapshotReport](t, fmt.Sprintf(releasedReports, commit))
 		for _, want := range reports {
 			b := testenv.ReadFile(t, fmt.Sprintf(releasedSnapshot, commit, want.Level))
-			s, err := Restore(b)
+			s, err := restoreStore(b)
 			require.NoError(t, err)
 			require.Equal(t, want, snapshotReport{s.Level(), s.Hash(), s.Stats()})
 			if want.Level >= authFeatureLevel {

@@ -126,7 +126,7 @@ func TestZeroClientOrSequenceNumberIsMalformed(t *testing.T) {
 func TestRestoredStoreKeepsCachedReplies(t *testing.T) { // B-35
 	s := New(Limits{})
 	first := applyOnce(t, s, 7, 5, put("a", "1"))
-	restored, err := Restore(s.AppendState(nil))
+	restored, err := restoreStore(s.AppendState(nil))
 	require.NoError(t, err)
 	require.Equal(t, first, applyOnce(t, restored, 7, 5, put("a", "1")))
 	require.EqualValues(t, 2, restored.Stats().Revision)
@@ -154,7 +154,7 @@ func TestSessionHandlesTheMaximumSequenceNumber(t *testing.T) {
 	require.Equal(t, first, applyNext(t, s, last, last, put("a", "1")))
 	require.Equal(t, SessionExpired, applyOnce(t, s, last, last-2, put("a", "1")).Code)
 	require.Equal(t, OK, applyOnce(t, s, last, last-1, put("a", "1")).Code)
-	restored, err := Restore(s.AppendState(nil))
+	restored, err := restoreStore(s.AppendState(nil))
 	require.NoError(t, err)
 	require.Equal(t, first, applyOnce(t, restored, last, last, put("a", "1")))
 }

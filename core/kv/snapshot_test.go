@@ -112,16 +112,16 @@ func TestSnapshotOfACloneIgnoresWritesToTheOriginal(t *testing.T) {
 func TestDamagedSnapshotIsRefused(t *testing.T) {
 	state := sampleState(t).AppendState(nil)
 	for n := range state {
-		_, err := Restore(state[:n])
+		_, err := restoreStore(state[:n])
 		require.Error(t, err, "%d of %d bytes", n, len(state))
 	}
-	_, err := Restore(append(bytes.Clone(state), 0))
+	_, err := restoreStore(append(bytes.Clone(state), 0))
 	require.Error(t, err, "a byte too many")
 	for i := range state {
 		for bit := range 8 {
 			damaged := bytes.Clone(state)
 			damaged[i] ^= 1 << bit
-			_, err := Restore(damaged)
+			_, err := restoreStore(damaged)
 			require.Error(t, err, "byte %d, bit %d", i, bit)
 		}
 	}
@@ -156,7 +156,7 @@ func TestSnapshotChunksMustBeOrderedAndFull(t *testing.T) {
 		"a length spelled long": {string(head) + "\x02\x81\x00\x00", "want a valid chunk length"},
 		"something else's hash": {string(head) + "\x06\x01\x00", "want a hash that matches"},
 	} {
-		_, err := Restore([]byte(c.chunks))
+		_, err := restoreStore([]byte(c.chunks))
 		require.ErrorContains(t, err, c.want, name)
 	}
 }
@@ -214,10 +214,10 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		},
 	} {
 		s := sampleState(t)
-		_, err := Restore(s.AppendState(nil))
+		_, err := restoreStore(s.AppendState(nil))
 		require.NoError(t, err)
 		corrupt(s)
-		_, err = Restore(s.AppendState(nil))
+		_, err = restoreStore(s.AppendState(nil))
 		var format *FormatError
 		require.ErrorAs(t, err, &format, name)
 		require.NotContains(t, err.Error(), "the hash", name)
@@ -226,7 +226,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 
 func TestSnapshotWithACachedReplyForAnUnknownSessionIsRefused(t *testing.T) {
 	head, _ := New(Limits{}).Snapshot().Append(nil)
-	_, err := Restore(appendBytes(append(head, chunkKindReply), []byte{99, 1, 0, 0}))
+	_, err := restoreStore(appendBytes(append(head, chunkKindReply), []byte{99, 1, 0, 0}))
 	require.ErrorContains(t, err, "of a known session")
 }
 
@@ -251,7 +251,7 @@ func FuzzRestore(f *testing.F) {
 			return
 		}
 		state := appendBytes(append(bytes.Clone(chunks), chunkKindEnd), encodedHash(l.store))
-		s, err := Restore(state)
+		s, err := restoreStore(state)
 		if err != nil {
 			return
 		}
@@ -267,8 +267,17 @@ func FuzzRestore(f *testing.F) {
 		}
 		_, _, code := s.Watch(&watchAllKeys, Position{Revision: s.compactRevision}, 100, nil)
 		require.Equal(t, OK, code)
-		again, err := Restore(s.AppendState(nil))
+		again, err := restoreStore(s.AppendState(nil))
 		require.NoError(t, err)
 		require.Equal(t, s.Hash(), again.Hash())
 	})
+}
+
+// restoreStore returns the store that AppendState encoded.
+func restoreStore(state []byte) (*Store, error) {
+	l := NewLoader()
+	if _, err := l.Write(state); err != nil {
+		return nil, err
+	}
+	return l.Store()
 }

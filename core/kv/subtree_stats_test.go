@@ -135,7 +135,7 @@ func TestRangesAndWatchesUsingSubtreeStatsMatchAFullScan(t *testing.T) {
 			switch round {
 			case 8:
 				var err error
-				s, err = Restore(s.AppendState(nil))
+				s, err = restoreStore(s.AppendState(nil))
 				require.NoError(t, err)
 			case 12:
 				s = rebuildFromHistory(t, s)

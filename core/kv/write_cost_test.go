@@ -63,7 +63,7 @@ func TestCostOfReturningALargeValueIsNotKnownWithoutAStore(t *testing.T) {
 	before := s.LargeValues()
 	do(t, s, put("a", string(make([]byte, largeValueBytes))))
 	do(t, s, put("a", "small now, but a read may ask for the earlier revision"))
-	restored, err := Restore(s.AppendState(nil))
+	restored, err := restoreStore(s.AppendState(nil))
 	require.NoError(t, err)
 
 	key := []byte("a")

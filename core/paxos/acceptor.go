@@ -64,9 +64,6 @@ func (a *Acceptor) init(node NodeID, life Life, log *logRing) {
 // entry.
 func (a *Acceptor) Promised() Ballot { return a.promised }
 
-// Voted returns the highest ballot at which an entry was accepted, or 0 if there is none.
-func (a *Acceptor) Voted() Ballot { return a.votedBallot }
-
 // Accepted returns the ballot at which slot s was accepted, or 0 if the slot is empty. It stores
 // the entry in e, whose Data is valid until the next call on the acceptor.
 func (a *Acceptor) Accepted(s Slot, e *Entry) Ballot {

@@ -27,8 +27,8 @@ type Config struct {
 	// Delay is added to the election timeout, which makes this node less likely to become leader.
 	// It may be at most one hour. It does not apply while the node has lost votes.
 	//
-	// Deprecated: A delay also prolongs the outage when only this node can lead. To prefer another
-	// node, call [Replica.Transfer] instead.
+	// Scenarios and recordings use it. A real node should call [Replica.Transfer] to prefer another
+	// leader, because a delay also prolongs the outage when only this node can lead.
 	Delay Time
 	// Lease is how long an acceptor refuses promises to other nodes after it has confirmed a
 	// leader's reads. It must be the same on all nodes, and 0 disables leases. Drift is the maximum

@@ -162,9 +162,6 @@ func (t *Transcript) Supplied(s *Supply, entries []Entry) {
 // Drain records a call to [Replica.Drain].
 func (t *Transcript) Drain() { t.endEvent(t.beginEvent(eventDrainOutput)) }
 
-// Campaign records a call to [Replica.Campaign].
-func (t *Transcript) Campaign() { t.endEvent(t.beginEvent(eventCampaign)) }
-
 // WritePrefix records a call to [Replica.WritePrefix].
 func (t *Transcript) WritePrefix() { t.endEvent(t.beginEvent(eventWriteChosenPrefix)) }
 

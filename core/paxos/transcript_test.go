@@ -80,7 +80,7 @@ func FuzzReplayRecording(f *testing.F) {
 	t.Persisted(3)
 	t.Drain()
 	t.Applied(1)
-	t.Campaign()
+	t.endEvent(t.beginEvent(eventCampaign))
 	f.Add([]byte(t))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		p := NewPlayer(1 << 20)

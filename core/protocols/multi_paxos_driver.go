@@ -28,7 +28,6 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		config.Rules = paxos.RulesOfRelease03
 	}
 	if m.delayedServers.Has(config.Node) {
-		//lint:ignore SA1019 The field must keep working, so the simulators exercise it.
 		config.Delay = m.electionDelay
 	}
 	if m.genesisConfig.Founders[m.self] == config.Disk {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/protocols"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -19,7 +20,7 @@ func (r *Run) performAction(s *Step) {
 
 	// A repeating send (`every 5s`) looks up the leader before each command, so it can begin while
 	// there is no leader.
-	if a, ok := s.Action.(*Send); ok && a.Every > 0 {
+	if a, ok := s.Action.(*syntax.Send); ok && a.Every > 0 {
 		r.beginRepeatingSend(s, a)
 		return
 	}
@@ -29,25 +30,25 @@ func (r *Run) performAction(s *Step) {
 	}
 
 	switch a := s.Action.(type) {
-	case *Send:
+	case *syntax.Send:
 		r.sendCommands(s, a)
-	case *Resend:
+	case *syntax.Resend:
 		r.resendCommands(s, a)
-	case *Propose:
+	case *syntax.Propose:
 		r.propose(s, a)
-	case *Lead:
+	case *syntax.Lead:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.deliverInputToNode(n,
 				sim.Input{Kind: sim.Lead, N: ballotOrNone(a.HasNumber, a.Number)})
 		})
-	case *Transfer:
+	case *syntax.Transfer:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.deliverInputToNode(n,
 				sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.nodeByName(a.To)}})
 		})
-	case *Fire:
+	case *syntax.Fire:
 		r.fireTimers(s, a)
-	case *Suspect:
+	case *syntax.Suspect:
 		kind := sim.Suspect
 		if a.Trusts {
 			kind = sim.Trust
@@ -55,17 +56,17 @@ func (r *Run) performAction(s *Step) {
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.deliverInputToNode(n, sim.Input{Kind: kind, Peers: r.nodesByName(a.Others)})
 		})
-	case *Vote:
+	case *syntax.Vote:
 		r.setAtomicCommitVote(s, a)
-	case *Move:
+	case *syntax.Move:
 		r.performMessageAction(s, a)
-	case *Forge:
+	case *syntax.Forge:
 		r.forgeMessages(s, a)
-	case *Note:
+	case *syntax.Note:
 		rec := trace.New(trace.Note, trace.NoNode)
 		rec.Note = r.Log.Names.Of(a.Text)
 		r.World.Record(rec)
-	case *Open:
+	case *syntax.Open:
 		r.OpenAt = len(r.Log.Records) - 1
 	default:
 		r.performClusterAction(s)
@@ -78,19 +79,19 @@ func (r *Run) performAction(s *Step) {
 func (r *Run) performClusterAction(s *Step) {
 	w := r.World
 	switch a := s.Action.(type) {
-	case *Crash:
+	case *syntax.Crash:
 		r.crashNodes(s, a)
-	case *Restart:
+	case *syntax.Restart:
 		r.restartNodes(s, a)
-	case *Wipe:
+	case *syntax.Wipe:
 		r.forEachNode(s, a.Nodes, w.Wipe)
-	case *Pause:
+	case *syntax.Pause:
 		r.forEachNode(s, a.Nodes, w.Pause)
-	case *Resume:
+	case *syntax.Resume:
 		r.forEachNode(s, a.Nodes, w.Resume)
-	case *Sync:
+	case *syntax.Sync:
 		r.syncDisks(s, a)
-	case *Partition:
+	case *syntax.Partition:
 		group := make([]int, len(r.cluster.Nodes))
 		for i, names := range a.Groups {
 			for _, n := range r.nodesByName(names) {
@@ -98,21 +99,21 @@ func (r *Run) performClusterAction(s *Step) {
 			}
 		}
 		w.Partition(group)
-	case *Heal:
+	case *syntax.Heal:
 		w.Heal()
-	case *Cut:
+	case *syntax.Cut:
 		r.forEachLink(s, a.From, a.To, a.Both, w.Cut)
-	case *Mend:
+	case *syntax.Mend:
 		r.forEachLink(s, a.From, a.To, a.Both, w.Mend)
-	case *Join:
+	case *syntax.Join:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.deliverInputToNode(n, sim.Input{Kind: sim.Join})
 		})
-	case *Leave:
+	case *syntax.Leave:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.deliverInputToNode(n, sim.Input{Kind: sim.Leave})
 		})
-	case *Members:
+	case *syntax.Members:
 		r.recordStepResult(s, r.changeMembers(a))
 	default:
 		r.applyFault(s)
@@ -207,7 +208,7 @@ func (r *Run) recordStepResult(s *Step, refusal string) {
 	}
 }
 
-func (r *Run) sendCommands(s *Step, a *Send) {
+func (r *Run) sendCommands(s *Step, a *syntax.Send) {
 	// An empty list after `to` sends to nobody. Without `to`, the protocol picks the receivers.
 	if a.HasTo && len(a.To) == 0 {
 		return
@@ -246,7 +247,7 @@ func (r *Run) sendCommands(s *Step, a *Send) {
 	}
 }
 
-func (r *Run) resendCommands(s *Step, a *Resend) {
+func (r *Run) resendCommands(s *Step, a *syntax.Resend) {
 	if a.HasTo && len(a.To) == 0 {
 		return
 	}
@@ -270,7 +271,7 @@ func (r *Run) resendCommands(s *Step, a *Resend) {
 	}
 }
 
-func (r *Run) propose(s *Step, a *Propose) {
+func (r *Run) propose(s *Step, a *syntax.Propose) {
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 		in := sim.Input{Kind: sim.Propose, N: ballotOrNone(a.HasNumber, a.Number)}
 		if a.Value != "" {
@@ -280,7 +281,7 @@ func (r *Run) propose(s *Step, a *Propose) {
 	})
 }
 
-func (r *Run) setAtomicCommitVote(s *Step, a *Vote) {
+func (r *Run) setAtomicCommitVote(s *Step, a *syntax.Vote) {
 	kind := sim.Refuse
 	if a.Yes {
 		kind = sim.Agree
@@ -291,7 +292,7 @@ func (r *Run) setAtomicCommitVote(s *Step, a *Vote) {
 }
 
 // fireTimers fires the named timer at each node of the step, or the next timer if none is named.
-func (r *Run) fireTimers(s *Step, a *Fire) {
+func (r *Run) fireTimers(s *Step, a *syntax.Fire) {
 	timer := -1
 	if a.Timer != "" {
 		for i, name := range r.Protocol.Timers {
@@ -322,7 +323,7 @@ func (r *Run) durableFieldIndex(name string) int {
 }
 
 // syncDisks completes the pending writes of the step's nodes.
-func (r *Run) syncDisks(s *Step, a *Sync) {
+func (r *Run) syncDisks(s *Step, a *syntax.Sync) {
 	if !a.All {
 		r.forEachNode(s, a.Nodes, r.World.Sync)
 		return
@@ -338,7 +339,7 @@ func (r *Run) syncDisks(s *Step, a *Sync) {
 
 // changeMembers offers the new membership to each node until one, the leader, accepts it. It
 // returns the last refusal if none does.
-func (r *Run) changeMembers(a *Members) string {
+func (r *Run) changeMembers(a *syntax.Members) string {
 	reason := "no node is running"
 	for i := range r.cluster.Nodes {
 		in := sim.Input{Kind: sim.Members, Peers: r.nodesByName(a.Nodes)}
@@ -351,7 +352,7 @@ func (r *Run) changeMembers(a *Members) string {
 }
 
 // forgeMessages injects a message that its apparent sender never sent.
-func (r *Run) forgeMessages(s *Step, a *Forge) {
+func (r *Run) forgeMessages(s *Step, a *syntax.Forge) {
 	m, err := r.newMessageMatcher(&a.Message)
 	if err != nil {
 		r.recordStepResult(s, err.Problem)
@@ -379,7 +380,7 @@ func (r *Run) forgeMessages(s *Step, a *Forge) {
 
 // fillForgedFields sets the fields of a forged message, and returns an error text or "". Unnamed
 // fields are assigned in the order in which the protocol lists them.
-func (r *Run) fillForgedFields(m *sim.Message, fields []Field) string {
+func (r *Run) fillForgedFields(m *sim.Message, fields []syntax.Field) string {
 	order := r.messageKind(m.Kind).Fields
 	for i, f := range fields {
 		name := f.Name

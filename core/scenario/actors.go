@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/explore"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -27,7 +28,7 @@ const (
 // newExhaustiveSearches returns the exhaustive searches for the `explore` line x, which is
 // r.statements[at]. There is usually one. Expectations that need a larger model get a search of
 // their own, so that the others can use the smaller one.
-func (r *Run) newExhaustiveSearches(x *Explore, at int) (all []*Search, err error) {
+func (r *Run) newExhaustiveSearches(x *syntax.Explore, at int) (all []*Search, err error) {
 	open := r.expectationsOfSearch(at)
 	for purpose := forMostClaims; purpose <= forPlainSafe; purpose++ {
 		s, err := r.newSearch(x, at, purpose)
@@ -50,20 +51,20 @@ func (r *Run) newExhaustiveSearches(x *Explore, at int) (all []*Search, err erro
 
 // handlesClaim reports whether search s is responsible for the expectation c. One `explore` line
 // may start several searches, which divide its expectations between them.
-func (s *Search) handlesClaim(c Claim) bool {
+func (s *Search) handlesClaim(c syntax.Claim) bool {
 	if isPlainSafe(c) {
 		return s.purpose != forFullStates && !s.omitsProperties()
 	}
 	if s.purpose == forPlainSafe {
 		return false
 	}
-	if _, ok := c.(*Reachable); ok {
+	if _, ok := c.(*syntax.Reachable); ok {
 		return s.purpose == forFullStates
 	}
 	// An end state is one in which nothing more can happen. Whether a state is one depends on which
 	// nodes stay crashed and on which value each proposer was given. A search that models proposers
 	// only by their messages records neither.
-	ends, ok := c.(*Ends)
+	ends, ok := c.(*syntax.Ends)
 	b := &s.modelConfig.Bounds
 	further := ok && s.canModelProposersByMessages() &&
 		(!s.canEvalFromAcceptorVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)

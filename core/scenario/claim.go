@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -13,7 +14,7 @@ import (
 // returns a text that describes what actually happened.
 
 // evalCondition evaluates `[not] CONDITION`.
-func (r *Run) evalCondition(o *Outcome, c *Holds) (met bool, detail string, err *Error) {
+func (r *Run) evalCondition(o *Outcome, c *syntax.Holds) (met bool, detail string, err *Error) {
 	if o.firstCondition == nil {
 		if o.firstCondition, err = r.trackCondition(&c.Condition); err != nil {
 			o.firstCondition = nil
@@ -33,20 +34,20 @@ func (r *Run) evalCondition(o *Outcome, c *Holds) (met bool, detail string, err 
 func (r *Run) explainUnmetCondition(w *conditionTracker) string {
 	c := w.cond
 	switch {
-	case c.Kind == RowIs:
+	case c.Kind == syntax.RowIs:
 		return r.describeStateVar(w.node, w.stateVar, c.Row)
-	case c.Kind == Leads:
-		_, text := r.evalLeadersClaim(&LeadersAre{})
+	case c.Kind == syntax.Leads:
+		_, text := r.evalLeadersClaim(&syntax.LeadersAre{})
 		return text
-	case c.Kind == Chosen && w.firstTrueAt < 0, c.Kind == NothingChosen:
+	case c.Kind == syntax.Chosen && w.firstTrueAt < 0, c.Kind == syntax.NothingChosen:
 		return r.describeChosenValues()
 	case canBecomeFalseAgain(c):
 		return "the condition is false"
 	case w.firstTrueAt >= 0:
 		return "it happened at event " + strconv.Itoa(w.firstTrueAt)
-	case c.Kind == Executed:
+	case c.Kind == syntax.Executed:
 		return c.Node + " executed " + r.historyText(r.executedByNode[w.node])
-	case c.Kind == Heard:
+	case c.Kind == syntax.Heard:
 		return r.repliesText(w.node)
 	}
 	return "it did not happen"
@@ -64,12 +65,12 @@ func (r *Run) describeChosenValues() string {
 }
 
 // evalHappensBefore evaluates `CONDITION before CONDITION`.
-func (r *Run) evalHappensBefore(o *Outcome, c *Before) (met bool, detail string, err *Error) {
+func (r *Run) evalHappensBefore(o *Outcome, c *syntax.Before) (met bool, detail string, err *Error) {
 	for i, w := range [...]*conditionTracker{o.firstCondition, o.secondCondition} {
-		if w.cond.Kind != RowIs && w.cond.Kind != Quiet {
+		if w.cond.Kind != syntax.RowIs && w.cond.Kind != syntax.Quiet {
 			r.updateConditionTracker(w)
 		}
-		if _, err = r.trackCondition([...]*Condition{&c.First, &c.Second}[i]); err != nil {
+		if _, err = r.trackCondition([...]*syntax.Condition{&c.First, &c.Second}[i]); err != nil {
 			return false, "", err
 		}
 	}
@@ -86,7 +87,7 @@ func (r *Run) evalHappensBefore(o *Outcome, c *Before) (met bool, detail string,
 	return met != c.Not, detail, nil
 }
 
-func (r *Run) evalExecutedClaim(c *ExecutedIs) (met bool, detail string) {
+func (r *Run) evalExecutedClaim(c *syntax.ExecutedIs) (met bool, detail string) {
 	state := r.executedByNode[r.nodeByName(c.Node)]
 	if r.evaluatingClaimEarly {
 		return r.historyMatchesCommands(state, c.Commands), ""
@@ -129,7 +130,7 @@ type replyTracker struct {
 // client lists the commands executed so far, and these lists must match the expected ones. A reply
 // without such a list counts as a list of the one command that it answers. In the example, the
 // comma separates two replies.
-func (r *Run) evalClientRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string) {
+func (r *Run) evalClientRepliesClaim(o *Outcome, c *syntax.HeardIs) (met bool, detail string) {
 	n := r.nodeByName(c.Node)
 	x := &o.replyTracker
 	for ; x.traceCursor < len(r.Log.Records); x.traceCursor++ {
@@ -184,7 +185,7 @@ func (r *Run) repliesText(n sim.Node) string {
 
 // evalStateVarClaim evaluates a claim about a state variable, at one node or at every node that has
 // it.
-func (r *Run) evalStateVarClaim(c *RowsAre) (met bool, detail string, err *Error) {
+func (r *Run) evalStateVarClaim(c *syntax.RowsAre) (met bool, detail string, err *Error) {
 	row := r.stateVarIndex(c.Row)
 	if row < 0 {
 		return false, "", r.unknownStateVarError(Pos{}, c.Row)
@@ -218,7 +219,7 @@ func (r *Run) evalStateVarClaim(c *RowsAre) (met bool, detail string, err *Error
 	return met != c.Not, c.Row + " is " + strings.Join(found, " "), nil
 }
 
-func (r *Run) evalLeadersClaim(c *LeadersAre) (met bool, detail string) {
+func (r *Run) evalLeadersClaim(c *syntax.LeadersAre) (met bool, detail string) {
 	lead := r.Judge.Leaders()
 	var names []string
 	for i, name := range r.cluster.Nodes {

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -161,7 +162,7 @@ func (r *Run) maxCommandSize() int {
 	most := 0
 	for _, s := range r.statements {
 		if step, ok := s.(*Step); ok {
-			if send, ok := step.Action.(*Send); ok {
+			if send, ok := step.Action.(*syntax.Send); ok {
 				most = max(most, send.Bytes)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 func TestCompletionOffersOnlyValidWords(t *testing.T) {
@@ -68,7 +69,7 @@ func BenchmarkComplete(b *testing.B) {
 
 func TestCompletionDescribesItsSuggestions(t *testing.T) {
 	const head = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red\n"
-	for line, want := range map[string]scenario.Offer{
+	for line, want := range map[string]syntax.Offer{
 		"protocol multi": {Word: "multi-paxos", Means: "Multi-Paxos, the production replica"},
 		"protocol paxos ref": {Word: "refuse=silent",
 			Means: "how an acceptor answers a number that is too low"},
@@ -87,7 +88,7 @@ func TestCompletionDescribesItsSuggestions(t *testing.T) {
 		"machine l": {Word: "log",
 			Means: "the state machine is a list of commands (the default)"},
 	} {
-		offers := scenario.Offers(head+line, "\n", scenario.Known())
+		offers := syntax.Offers(head+line, "\n", scenario.Known())
 		require.NotEmpty(t, offers, line)
 		require.Equal(t, want, offers[0], line)
 	}
@@ -97,7 +98,7 @@ func TestCompletionDescribesEveryKeyword(t *testing.T) {
 	const head = "protocol paxos\nservers S1\nclients C1\n"
 	for _, line := range []string{"", "S1 ", "expect ", "network ", "crash S1 ", "explore ",
 		"disk S1 ", "words ", "detector ", "expect S1 is "} {
-		for _, o := range scenario.Offers(head+line, "", scenario.Known()) {
+		for _, o := range syntax.Offers(head+line, "", scenario.Known()) {
 			require.NotEmpty(t, o.Means, line+o.Word)
 		}
 	}

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -9,7 +10,7 @@ import (
 // m1") is evaluated by reading each trace record once. A condition about the current state ("S1
 // leads") is evaluated on demand.
 type conditionTracker struct {
-	cond                *Condition
+	cond                *syntax.Condition
 	node                sim.Node
 	suspectedNode       sim.Node
 	stateVar            int
@@ -30,7 +31,7 @@ type conditionTracker struct {
 
 // trackCondition starts to track a condition. It fails if the condition uses a name that the
 // protocol does not define.
-func (r *Run) trackCondition(c *Condition) (*conditionTracker, *Error) {
+func (r *Run) trackCondition(c *syntax.Condition) (*conditionTracker, *Error) {
 	w := &conditionTracker{cond: c, firstTrueAt: -1}
 	if c.Node != "" {
 		w.node = r.nodeByName(c.Node)
@@ -38,18 +39,18 @@ func (r *Run) trackCondition(c *Condition) (*conditionTracker, *Error) {
 
 	var err *Error
 	switch c.Kind {
-	case Suspects:
+	case syntax.Suspects:
 		w.suspectedNode = r.nodeByName(c.Other)
-	case Sent, Received:
+	case syntax.Sent, syntax.Received:
 		if w.matcher, err = r.newMessageMatcher(&c.Message); err != nil {
 			return w, err
 		}
-		if c.Kind == Sent {
+		if c.Kind == syntax.Sent {
 			w.matcher.from = 1 << w.node
 		} else {
 			w.matcher.to = 1 << w.node
 		}
-	case RowIs:
+	case syntax.RowIs:
 		w.stateVar = r.stateVarIndex(c.Row)
 		if w.stateVar < 0 {
 			return w, r.unknownStateVarError(c.Pos, c.Row)
@@ -60,9 +61,9 @@ func (r *Run) trackCondition(c *Condition) (*conditionTracker, *Error) {
 
 // canBecomeFalseAgain reports whether a condition describes the current state, and can therefore
 // become false again.
-func canBecomeFalseAgain(c *Condition) bool {
+func canBecomeFalseAgain(c *syntax.Condition) bool {
 	switch c.Kind {
-	case Leads, Suspects, RowIs, Quiet, Is:
+	case syntax.Leads, syntax.Suspects, syntax.RowIs, syntax.Quiet, syntax.Is:
 		return true
 	}
 	return false
@@ -74,19 +75,19 @@ func (r *Run) conditionHolds(w *conditionTracker) bool {
 	c := w.cond
 	r.evalCost += costPerConditionEval
 	switch c.Kind {
-	case Leads:
+	case syntax.Leads:
 		return r.Judge.Leaders().Has(w.node)
-	case Suspects:
+	case syntax.Suspects:
 		return r.World.Suspects(w.node, w.suspectedNode)
-	case RowIs:
+	case syntax.RowIs:
 		return r.compareStateVar(w.node, w.stateVar, c.Row, c.Op, c.Value)
-	case Quiet:
+	case syntax.Quiet:
 		return r.World.Quiet()
-	case Is:
+	case syntax.Is:
 		return r.nodeHasStatus(w.node, c.State)
 	}
 	r.updateConditionTracker(w)
-	if c.Kind == NothingChosen {
+	if c.Kind == syntax.NothingChosen {
 		return w.firstTrueAt < 0
 	}
 	return w.firstTrueAt >= 0
@@ -126,27 +127,27 @@ func (r *Run) updateConditionTracker(w *conditionTracker) {
 func (r *Run) eventMeetsCondition(w *conditionTracker, rec *trace.Record) bool {
 	c := w.cond
 	switch c.Kind {
-	case Chosen, NothingChosen:
+	case syntax.Chosen, syntax.NothingChosen:
 		return r.eventChoosesValue(c, rec)
-	case Executed:
+	case syntax.Executed:
 		return rec.Node == w.node && r.Protocol.Acts.Executed(rec) &&
 			r.isNameOfValue(c.Value, rec.Value)
-	case Accepted:
+	case syntax.Accepted:
 		return rec.Kind == trace.Accept && rec.Node == w.node &&
 			r.isNameOfValue(c.Value, rec.Value)
-	case Promised:
+	case syntax.Promised:
 		return rec.Kind == trace.Promise && rec.Node == w.node &&
 			numberMatchesText(rec.Ballot, c.Value)
-	case Heard:
+	case syntax.Heard:
 		return rec.Kind == trace.Reply && rec.Node == w.node && r.replyIncludesCommand(w, rec)
-	case Sent, Received:
+	case syntax.Sent, syntax.Received:
 		return r.messageMeetsCondition(w, rec)
-	case Leads:
+	case syntax.Leads:
 		return rec.Kind == trace.Lead && rec.Node == w.node
-	case Alarmed:
+	case syntax.Alarmed:
 		return rec.Kind == trace.Note && rec.Node == w.node && rec.Note != 0 &&
 			string(r.Log.Names.Bytes(rec.Note)) == trace.Alarm
-	case Suspects:
+	case syntax.Suspects:
 		return rec.Kind == trace.Note && rec.Node == w.node && rec.To == w.suspectedNode &&
 			rec.Note == r.suspicionTextID
 	}
@@ -156,13 +157,13 @@ func (r *Run) eventMeetsCondition(w *conditionTracker, rec *trace.Record) bool {
 // eventChoosesValue reports whether rec is the event at which the condition's value becomes chosen.
 // In a protocol with acceptors, that is the vote that completes a quorum; the safety checks
 // annotate its record with "chosen". In other protocols, it is the first execution by a server.
-func (r *Run) eventChoosesValue(c *Condition, rec *trace.Record) bool {
+func (r *Run) eventChoosesValue(c *syntax.Condition, rec *trace.Record) bool {
 	voted := rec.Kind == trace.Accept && rec.Note != 0 &&
 		string(r.Log.Names.Bytes(rec.Note)) == "chosen"
 	if !voted && !(rec.Kind == trace.Execute && r.Protocol.Judged == nil) {
 		return false
 	}
-	if c.Kind == NothingChosen {
+	if c.Kind == syntax.NothingChosen {
 		return true
 	}
 	return r.isNameOfValue(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
@@ -201,7 +202,7 @@ func (r *Run) messageMeetsCondition(w *conditionTracker, rec *trace.Record) bool
 		}
 	}
 	kind := trace.Send
-	if w.cond.Kind == Received {
+	if w.cond.Kind == syntax.Received {
 		kind = trace.Deliver
 	}
 	return r.isMatchingEvent(&w.matcher, kind, rec) &&

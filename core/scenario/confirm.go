@@ -1,6 +1,10 @@
 package scenario
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
+)
 
 // If a quick search has taken a shortcut that is not known to be sound (see shortcuts.go), a full
 // search follows. It looks for whatever the quick search has not found. The Search keeps the quick
@@ -28,8 +32,8 @@ func (s *Search) unviolatedProperties() []string {
 }
 
 // unreachedClaims returns the `reachable` and `unreachable` claims that no state has satisfied.
-func (s *Search) unreachedClaims() []*Reachable {
-	return slices.DeleteFunc(slices.Clone(s.reachabilityClaims), func(claim *Reachable) bool {
+func (s *Search) unreachedClaims() []*syntax.Reachable {
+	return slices.DeleteFunc(slices.Clone(s.reachabilityClaims), func(claim *syntax.Reachable) bool {
 		return slices.ContainsFunc(s.Reached, func(r Reached) bool { return r.Claim == claim })
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/explore"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 // endStateAnalysis tracks the end states of a search, in which nothing more can happen, and the
@@ -21,7 +22,7 @@ type endStateAnalysis struct {
 // endStateClaim is an expectation about the end states of a search, in which nothing more can
 // happen.
 type endStateClaim struct {
-	*Ends
+	*syntax.Ends
 	numSatisfyingStates int    // the number of end states at which it holds
 	decidableFromVotes  bool   // evaluating it needs no replay of a run
 	errorText           string // why it cannot be evaluated, or ""
@@ -29,8 +30,9 @@ type endStateClaim struct {
 
 // canEvalFromAcceptorVotes reports whether a condition can be evaluated from the acceptors' votes
 // in a state alone.
-func (s *Search) canEvalFromAcceptorVotes(c *Condition) bool {
-	return (c.Kind == Chosen || c.Kind == NothingChosen) && s.run.Protocol.Judged != nil &&
+func (s *Search) canEvalFromAcceptorVotes(c *syntax.Condition) bool {
+	return (c.Kind == syntax.Chosen || c.Kind == syntax.NothingChosen) &&
+		s.run.Protocol.Judged != nil &&
 		len(s.run.issuedCommands) == 0
 }
 
@@ -50,7 +52,7 @@ func (s *Search) prepareEndStateClaims() {
 		return
 	}
 	for _, o := range s.expectationOutcomes() {
-		if c, ok := o.Expect.Claim.(*Ends); ok {
+		if c, ok := o.Expect.Claim.(*syntax.Ends); ok {
 			s.endStates.claims = append(s.endStates.claims,
 				endStateClaim{
 					Ends:               c,
@@ -113,7 +115,7 @@ func (s *Search) checkEndState(state int) (states int) {
 }
 
 // evalEndStateClaim returns the result of `every end CONDITION` or `some end CONDITION`.
-func (s *Search) evalEndStateClaim(claim *Ends) (met bool, detail string) {
+func (s *Search) evalEndStateClaim(claim *syntax.Ends) (met bool, detail string) {
 	i := slices.IndexFunc(s.endStates.claims, func(c endStateClaim) bool { return c.Ends == claim })
 	if i < 0 {
 		return false, s.Text()
@@ -136,9 +138,9 @@ func (s *Search) evalEndStateClaim(claim *Ends) (met bool, detail string) {
 }
 
 // evalChosenCondition evaluates a `chosen` or `nothing chosen` condition from the votes in a state.
-func (s *Search) evalChosenCondition(state int, c *Condition) bool {
+func (s *Search) evalChosenCondition(state int, c *syntax.Condition) bool {
 	chosen := s.model.Chosen(s.stateGraph.State(state))
-	if c.Kind == NothingChosen {
+	if c.Kind == syntax.NothingChosen {
 		return len(chosen) == 0
 	}
 	names := &s.modelConfig.Judge.Log.Names
@@ -159,7 +161,7 @@ func (s *Search) isEndState(state int) bool {
 }
 
 // holdsInEndState replays a run to an end state, and evaluates the claim's condition there.
-func (s *Search) holdsInEndState(state int, c *Ends) (bool, *Error) {
+func (s *Search) holdsInEndState(state int, c *syntax.Ends) (bool, *Error) {
 	_, end := s.pathAsScenarioLines(state)
 	if end == nil {
 		return false, s.run.errorAt(c.Condition.Pos,

@@ -23,35 +23,35 @@ func logRecordKind(record []byte) string {
 // faults.
 func (r *Run) applyFault(s *Step) {
 	switch a := s.Action.(type) {
-	case *Wear:
+	case *syntax.Wear:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.applyDiskFault(n, a) })
-	case *Clock:
+	case *syntax.Clock:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			if a.Rate > 0 {
 				return r.World.SetRate(n, a.Rate)
 			}
 			return r.World.Jump(n, sim.Micros(a.By))
 		})
-	case *Topology:
+	case *syntax.Topology:
 		r.applyTopology(a)
-	case *Calm:
+	case *syntax.Calm:
 		r.World.Calm()
 	}
 }
 
 // applyDiskFault applies a `disk` step to the disk of node n.
-func (r *Run) applyDiskFault(n sim.Node, a *Wear) (refusal string) {
+func (r *Run) applyDiskFault(n sim.Node, a *syntax.Wear) (refusal string) {
 	w := r.World
 	switch a.Does {
-	case DiskStalls:
+	case syntax.DiskStalls:
 		return w.Stall(n)
-	case DiskLies:
+	case syntax.DiskLies:
 		return w.Lie(n)
-	case DiskBehaves:
+	case syntax.DiskBehaves:
 		return w.Behave(n)
-	case DiskBackup:
+	case syntax.DiskBackup:
 		return w.Backup(n)
-	case DiskCorrupts:
+	case syntax.DiskCorrupts:
 		which, refusal := r.selectDiskRecords(&a.Records, w.Stored(nil, n), false)
 		if refusal != "" {
 			return refusal
@@ -64,7 +64,7 @@ func (r *Run) applyDiskFault(n sim.Node, a *Wear) (refusal string) {
 // applyTopology cuts links so that the named nodes form the given topology, such as a chain. If no
 // nodes are named, it uses the servers in declaration order. Without servers, it uses all nodes
 // except clients and spares.
-func (r *Run) applyTopology(a *Topology) {
+func (r *Run) applyTopology(a *syntax.Topology) {
 	nodes := r.nodesByName(a.Nodes)
 	if !a.HasNodes {
 		nodes = r.cluster.With(sim.Server)
@@ -77,15 +77,15 @@ func (r *Run) applyTopology(a *Topology) {
 
 // crashNodes crashes nodes immediately, or arranges for them to crash at a future message or disk
 // write.
-func (r *Run) crashNodes(s *Step, a *Crash) {
+func (r *Run) crashNodes(s *Step, a *syntax.Crash) {
 	switch {
-	case a.Keep != KeepingNone:
+	case a.Keep != syntax.KeepingNone:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.crashNodeWithPartialDiskLoss(n, a)
 		})
-	case a.Writing != NotWriting:
+	case a.Writing != syntax.NotWriting:
 		r.armCrashOnWrite(s, a)
-	case a.Sending != NotSending:
+	case a.Sending != syntax.NotSending:
 		r.armCrashOnSend(s, a)
 	default:
 		r.forEachNode(s, a.Nodes, r.World.Crash)
@@ -93,7 +93,7 @@ func (r *Run) crashNodes(s *Step, a *Crash) {
 }
 
 // armCrashOnSend arranges for nodes to crash when they send a matching message.
-func (r *Run) armCrashOnSend(s *Step, a *Crash) {
+func (r *Run) armCrashOnSend(s *Step, a *syntax.Crash) {
 	for _, n := range a.Nodes {
 		sel := a.Message
 		sel.Ends, sel.From, sel.AnyFrom, sel.AnyTo = true, []string{n}, false, !a.Message.Ends
@@ -103,19 +103,19 @@ func (r *Run) armCrashOnSend(s *Step, a *Crash) {
 			continue
 		}
 		r.crashesOnSend = append(r.crashesOnSend,
-			&messageRule{step: s, matcher: m, crashAfterSend: a.Sending == AfterSending})
+			&messageRule{step: s, matcher: m, crashAfterSend: a.Sending == syntax.AfterSending})
 	}
 }
 
 // crashNodeWithPartialDiskLoss crashes n so that some of its unsynced records survive, as the step
 // specifies.
-func (r *Run) crashNodeWithPartialDiskLoss(n sim.Node, a *Crash) (refusal string) {
+func (r *Run) crashNodeWithPartialDiskLoss(n sim.Node, a *syntax.Crash) (refusal string) {
 	kinds := r.World.Unsynced(nil, n)
-	which, refusal := r.selectDiskRecords(&a.Records, kinds, a.Keep == Keeping)
+	which, refusal := r.selectDiskRecords(&a.Records, kinds, a.Keep == syntax.Keeping)
 	if refusal != "" {
 		return refusal
 	}
-	if a.Keep == Losing {
+	if a.Keep == syntax.Losing {
 		for i := range which {
 			which[i] = !which[i]
 		}
@@ -127,7 +127,7 @@ func (r *Run) crashNodeWithPartialDiskLoss(n sim.Node, a *Crash) (refusal string
 // each record. If x is a count, such as `2 records`, it selects the first records if first is set,
 // and the last records otherwise.
 func (r *Run) selectDiskRecords(
-	x *Records, kinds []string, first bool,
+	x *syntax.Records, kinds []string, first bool,
 ) (which []bool, refusal string) {
 	which = make([]bool, len(kinds))
 	switch {
@@ -151,7 +151,7 @@ func (r *Run) selectDiskRecords(
 }
 
 // selectRecordsByKind marks the records that k selects, and reports whether there are any.
-func (r *Run) selectRecordsByKind(which []bool, kinds []string, k *Pick) bool {
+func (r *Run) selectRecordsByKind(which []bool, kinds []string, k *syntax.Pick) bool {
 	found := false
 	nth := 0
 	for i, kind := range kinds {
@@ -177,7 +177,7 @@ func (r *Run) matchesRecordKind(word, kind string) bool {
 }
 
 // restartNodes starts nodes from what their disks hold, or from a backup.
-func (r *Run) restartNodes(s *Step, a *Restart) {
+func (r *Run) restartNodes(s *Step, a *syntax.Restart) {
 	var lost []uint8
 	for _, name := range a.Losing {
 		f := r.durableFieldIndex(name)
@@ -205,14 +205,14 @@ func (r *Run) restartNodes(s *Step, a *Restart) {
 type crashOnWrite struct {
 	step           *Step
 	node           sim.Node
-	recordSelector Pick
+	recordSelector syntax.Pick
 	tornWriteMode  sim.Tear
 	matchCount     int // the number of matching records written since the step
 	fired          bool
 }
 
 // armCrashOnWrite arranges for nodes to crash when they write a matching record.
-func (r *Run) armCrashOnWrite(s *Step, a *Crash) {
+func (r *Run) armCrashOnWrite(s *Step, a *syntax.Crash) {
 	for _, n := range r.nodesByName(a.Nodes) {
 		r.crashesOnWrite = append(r.crashesOnWrite, &crashOnWrite{
 			step:           s,

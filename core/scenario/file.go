@@ -2,14 +2,8 @@ package scenario
 
 import "github.com/synodlab/synod/core/scenario/internal/syntax"
 
-// Limits on the size of one text.
-const (
-	MaxTextBytes    = syntax.MaxTextBytes
-	MaxNodes        = syntax.MaxNodes
-	MaxLines        = syntax.MaxLines
-	MaxRuns         = syntax.MaxRuns
-	MaxCommandBytes = syntax.MaxCommandBytes // the largest size that `of 4KiB` may declare
-)
+// MaxCommandBytes is the largest size that `of 4KiB` may declare.
+const MaxCommandBytes = syntax.MaxCommandBytes
 
 // Types for a parsed text and its errors.
 type (
@@ -17,18 +11,8 @@ type (
 	// and its comments are preserved. Format prints it. Its Expand method builds its concrete runs,
 	// and its CaseCount and RunsOf methods count them.
 	File = syntax.File
-	// Part holds the lines of one `case` block, or the shared lines above the first such block.
-	Part = syntax.Part
-	// Case is a named section of a file. It describes one run, or several if `each` lines apply to
-	// it.
-	Case = syntax.Case
-	// Control is a `control` block, which repeats the scenario's steps with another protocol for
-	// comparison.
-	Control = syntax.Control
 	// Line is one statement as it was written.
 	Line = syntax.Line
-	// Word is one word of a line, and its column.
-	Word = syntax.Word
 	// Pos is a position in a text. Lines and columns count from 1, and columns are measured in
 	// characters.
 	Pos = syntax.Pos
@@ -39,19 +23,9 @@ type (
 	Errors = syntax.Errors
 )
 
-// Types for the names that protocols define, and for completion.
-type (
-	// Vocabulary lists the names that each protocol defines; see Known. Parse uses it to validate
-	// protocol names, options, message types, state variables, timers and durable fields.
-	Vocabulary = syntax.Vocabulary
-	// ProtocolWords holds the names that one protocol defines. If a list is empty, names of that
-	// kind are not validated.
-	ProtocolWords = syntax.ProtocolWords
-	// OptionWords describes a protocol option and its valid values.
-	OptionWords = syntax.OptionWords
-	// Offer is a completion candidate for the word at the cursor.
-	Offer = syntax.Offer
-)
+// Vocabulary lists the names that each protocol defines; see Known. Parse uses it to validate
+// protocol names, options, message types, state variables, timers and durable fields.
+type Vocabulary = syntax.Vocabulary
 
 // Parse parses a text. name is the file name to use in errors. If v is not nil, protocol-specific
 // names are validated too. On failure, the file is nil and the error is of type Errors.
@@ -75,10 +49,6 @@ func Decode(text string) (string, error) { return syntax.Decode(text) }
 // Complete returns nothing.
 func Complete(begun, rest string, v *Vocabulary) []string { return syntax.Complete(begun, rest, v) }
 
-// Offers returns the completions of Complete together with sample values, such as a time, best
-// first and each with an explanation.
-func Offers(begun, rest string, v *Vocabulary) []Offer { return syntax.Offers(begun, rest, v) }
-
 // ParseProtocol parses a protocol name and its options, as they would follow `protocol` in a header
 // line.
 func ParseProtocol(text string, v *Vocabulary) (*Protocol, error) {
@@ -97,7 +67,8 @@ func Record(text string, c int, statement string, event int) (string, error) {
 // example line and an explanation.
 func Reference() string { return syntax.Reference() }
 
-// AppendOffers appends the result of Offers as
+// AppendOffers appends the completions of Complete together with sample values, such as a time,
+// best first and each with an explanation. It writes them as
 // `{"at":7,"ends":false,"offers":[{"word":"…","means":"…"}]}`. The field "at" is the index of the
 // example in AppendReference that best explains the line, or -1. The field "ends" says whether the
 // line would be complete without the word being typed.
@@ -118,4 +89,4 @@ func AppendErrors(dst []byte, err error) []byte { return syntax.AppendErrors(dst
 func SameKind(kind, word string) bool { return syntax.SameKind(kind, word) }
 
 // Searches reports whether the claim is about a search rather than about a run.
-func Searches(c Claim) bool { return syntax.Searches(c) }
+func Searches(c syntax.Claim) bool { return syntax.Searches(c) }

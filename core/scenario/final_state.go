@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -48,7 +49,7 @@ func (r *Run) finalStateOf(name string) (*finalState, *Error) {
 // evalSameNodeStateClaim evaluates `same-state` and `different-state`. It normally compares the
 // nodes with each other. If the expectation names an earlier `case` block, it compares each node
 // with the same node at the end of that block's run.
-func (r *Run) evalSameNodeStateClaim(c *SameState) (met bool, detail string, err *Error) {
+func (r *Run) evalSameNodeStateClaim(c *syntax.SameState) (met bool, detail string, err *Error) {
 	if c.Case == "" {
 		met, detail = r.stateMachinesEqual(r.nodesByName(c.Nodes))
 		return met != c.Different, detail, nil
@@ -105,7 +106,7 @@ func (r *Run) chosenValues() string {
 	return strings.Join(texts, " ")
 }
 
-func (r *Run) evalSameChosenValuesClaim(c *SameChosen) (met bool, detail string, err *Error) {
+func (r *Run) evalSameChosenValuesClaim(c *syntax.SameChosen) (met bool, detail string, err *Error) {
 	old, err := r.finalStateOf(c.Case)
 	if err != nil {
 		return false, "", err

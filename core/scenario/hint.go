@@ -23,7 +23,7 @@ func (r *Run) bypassesNetwork(m *messageMatcher) bool {
 // noMatchingMessageHint returns a hint for a step whose matcher m matched no message. It lists the
 // messages in flight between the same nodes or, failing that, those to the same receiver, or else
 // any messages.
-func (r *Run) noMatchingMessageHint(m *messageMatcher, v Verb) string {
+func (r *Run) noMatchingMessageHint(m *messageMatcher, v syntax.Verb) string {
 	if r.bypassesNetwork(m) {
 		return loopbackHint
 	}
@@ -41,7 +41,7 @@ func (r *Run) noMatchingMessageHint(m *messageMatcher, v Verb) string {
 
 	want := func(*sim.Flight) bool { return true }
 	what := "in flight"
-	if v == Release {
+	if v == syntax.Release {
 		want = (*sim.Flight).Held
 		what = "held"
 	}
@@ -84,7 +84,7 @@ func (r *Run) messageText(m *messageFields) string {
 
 // warnIfWildcardAmbiguous warns if a step with `*` affects only one of several matching messages,
 // because users often expect `*` to mean every node.
-func (r *Run) warnIfWildcardAmbiguous(s *Step, a *Move, m *messageMatcher) {
+func (r *Run) warnIfWildcardAmbiguous(s *Step, a *syntax.Move, m *messageMatcher) {
 	sel := &a.Message
 	if !sel.Ends || (!sel.AnyFrom && !sel.AnyTo) || m.ordinal > 0 ||
 		len(r.warnings) == syntax.MaxErrors {

@@ -57,13 +57,6 @@ func (r *Run) AppendSearches(dst []byte) []byte {
 	return w.Buf
 }
 
-// AppendJSON appends the search's progress and its findings so far as a JSON object.
-func (s *Search) AppendJSON(dst []byte) []byte {
-	w := &trace.JSONWriter{Buf: dst}
-	s.writeJSON(w)
-	return w.Buf
-}
-
 func (s *Search) writeJSON(w *trace.JSONWriter) {
 	r := &s.Result
 	first := Break{}

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/protocols"
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -131,9 +132,9 @@ func (f *fix) searchAfter(t *testing.T, n int) *scenario.Scenario {
 	for i, step := range stepsOf(f.scenario) {
 		step.Try = true // it was written for another protocol
 		switch step.Action.(type) {
-		case *scenario.Send, *scenario.Propose:
+		case *syntax.Send, *syntax.Propose:
 			if i >= n {
-				step.When = scenario.When{}
+				step.When = syntax.When{}
 			}
 		default:
 			if i >= n {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 const busyScenario = `protocol multi-paxos
@@ -76,7 +78,7 @@ func TestLiveRunMatchesAReplayOfItsScenario(t *testing.T) {
 
 func TestRunningScenarioRefusesAStepScheduledInThePast(t *testing.T) {
 	live := beginRun(t, busyScenario)
-	live.AdvanceTo(Second)
+	live.AdvanceTo(syntax.Second)
 	require.Error(t, live.Append(lastStep(t, busyScenario+"at 999ms crash S1\n")))
 	require.Error(t, live.Append(lastStep(t, busyScenario+"crash S1\n")))
 }

@@ -14,7 +14,7 @@ import (
 // messageMatcher is a message selector, prepared for one run.
 type messageMatcher struct {
 	kinds   uint64 // a bit set of message types
-	fields  []Field
+	fields  []syntax.Field
 	ordinal uint64 // the n of #n, or 0
 	from    uint64 // a bit set of senders, or allNodesMask
 	to      uint64 // a bit set of receivers, or allNodesMask
@@ -26,7 +26,7 @@ const (
 )
 
 // newMessageMatcher prepares a selector. It fails if the protocol has no such message type.
-func (r *Run) newMessageMatcher(s *Selector) (messageMatcher, *Error) {
+func (r *Run) newMessageMatcher(s *syntax.Selector) (messageMatcher, *Error) {
 	m := messageMatcher{
 		kinds:   r.messageKindSet(s.Kind),
 		fields:  s.Fields,
@@ -73,7 +73,7 @@ func (r *Run) messageKindSet(word string) uint64 {
 			named |= 1 << i
 		}
 	}
-	if strings.EqualFold(word, sim.Ping) && r.Scenario.Header.Detector.Kind == DetectorPings {
+	if strings.EqualFold(word, sim.Ping) && r.Scenario.Header.Detector.Kind == syntax.DetectorPings {
 		// Include the failure detector's pings, so that a scenario can cause a suspicion by
 		// dropping them.
 		named |= 1 << len(r.Protocol.Kinds)
@@ -154,7 +154,7 @@ func (r *Run) matchesMessage(s *messageMatcher, m *messageFields) bool {
 	return true
 }
 
-func (r *Run) matchesFieldPattern(f *Field, m *messageFields) bool {
+func (r *Run) matchesFieldPattern(f *syntax.Field, m *messageFields) bool {
 	if f.Value == "_" {
 		return true
 	}

@@ -3,6 +3,7 @@ package scenario
 import (
 	"slices"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -12,12 +13,12 @@ type messageRule struct {
 	step            *Step
 	matcher         messageMatcher
 	sendCounter     sendCounter // counts matching messages, for #n
-	action          Verb
+	action          syntax.Verb
 	delay           sim.Micros // the duration of `delay … by`
 	oneShot         bool       // the rule applies to only one message
 	crashAfterSend  bool       // for a crash: it happens after sending instead of before
 	expired         bool       // the rule is no longer active
-	expiryKind      UntilKind
+	expiryKind      syntax.UntilKind
 	expiresAt       sim.Micros          // the time at which the rule ends, for UntilTime
 	expiryCondition *conditionTracker   // the condition that ends the rule, for UntilCondition
 	heldMessages    []inFlightMessageID // the messages that the rule holds
@@ -39,7 +40,7 @@ type deferredDelivery struct {
 
 // performMessageAction applies a step's verb to one matching message, to all that are in flight, or
 // to all current and future ones.
-func (r *Run) performMessageAction(s *Step, a *Move) {
+func (r *Run) performMessageAction(s *Step, a *syntax.Move) {
 	m, err := r.newMessageMatcher(&a.Message)
 	if err != nil {
 		r.recordStepResult(s, err.Problem+"; expected "+err.Wanted)
@@ -47,9 +48,9 @@ func (r *Run) performMessageAction(s *Step, a *Move) {
 	}
 
 	switch a.Reach {
-	case All:
+	case syntax.All:
 		r.applyVerbToAllMessages(s, a, &m)
-	case Every:
+	case syntax.Every:
 		x := &messageRule{
 			step:       s,
 			matcher:    m,
@@ -58,7 +59,7 @@ func (r *Run) performMessageAction(s *Step, a *Move) {
 			expiryKind: a.Until,
 			expiresAt:  sim.Micros(a.UntilTime),
 		}
-		if moved := r.applyVerbToAllMessages(s, a, &m); a.Verb == Hold {
+		if moved := r.applyVerbToAllMessages(s, a, &m); a.Verb == syntax.Hold {
 			x.heldMessages = moved
 		}
 		r.addMessageRule(a, x)
@@ -73,7 +74,7 @@ func (r *Run) performMessageAction(s *Step, a *Move) {
 // matchersPerLink returns one matcher for each message that a step selects. Lists of nodes select
 // one message for each pair of sender and receiver, whereas `*` selects a single message with any
 // node.
-func (r *Run) matchersPerLink(a *Move, m messageMatcher) []messageMatcher {
+func (r *Run) matchersPerLink(a *syntax.Move, m messageMatcher) []messageMatcher {
 	sel := &a.Message
 	if !sel.Ends || (sel.AnyFrom && sel.AnyTo) {
 		return []messageMatcher{m}
@@ -108,10 +109,10 @@ func (r *Run) bitMaskPerNode(names []string) []uint64 {
 
 // applyVerbToOldestMessage applies a step's verb to the oldest matching message in flight. If there
 // is none, it adds a rule for the next matching message that is sent.
-func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
+func (r *Run) applyVerbToOldestMessage(s *Step, a *syntax.Move, m messageMatcher) {
 	i := r.oldestInFlight(&m, messageFilterForVerb(a.Verb))
 	// `deliver` takes a held message only if no other message matches.
-	if i < 0 && a.Verb == Deliver {
+	if i < 0 && a.Verb == syntax.Deliver {
 		i = r.oldestInFlight(&m, (*sim.Flight).Held)
 	}
 
@@ -127,7 +128,8 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
 	// Fail now, with a helpful message, if no matching message can appear later. That is the case
 	// if the run is scheduled manually, if the verb is `release` (a new message is not held), or if
 	// the message selected by #n has already been sent.
-	if r.isManuallyScheduled() || a.Verb == Release || (m.ordinal > 0 && r.nthMessageID(&m) != 0) {
+	if r.isManuallyScheduled() || a.Verb == syntax.Release ||
+		(m.ordinal > 0 && r.nthMessageID(&m) != 0) {
 		reason := r.endpointsErrorPrefix(s, &m) + "no such message is in flight"
 		if !s.Try && !r.maySkipStep(s) {
 			reason += "; " + r.noMatchingMessageHint(&m, a.Verb)
@@ -146,11 +148,11 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
 }
 
 // messageFilterForVerb returns a filter for the messages in flight that the verb can apply to.
-func messageFilterForVerb(v Verb) func(*sim.Flight) bool {
+func messageFilterForVerb(v syntax.Verb) func(*sim.Flight) bool {
 	switch v {
-	case Release:
+	case syntax.Release:
 		return (*sim.Flight).Held
-	case Deliver, Hold:
+	case syntax.Deliver, syntax.Hold:
 		return func(f *sim.Flight) bool { return !f.Held() }
 	}
 	return func(*sim.Flight) bool { return true }
@@ -158,10 +160,10 @@ func messageFilterForVerb(v Verb) func(*sim.Flight) bool {
 
 // applyVerbToAllMessages applies a step's verb to every matching message in flight, oldest first,
 // and returns the affected messages.
-func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
+func (r *Run) applyVerbToAllMessages(s *Step, a *syntax.Move,
 	m *messageMatcher) (moved []inFlightMessageID) {
 	want := messageFilterForVerb(a.Verb)
-	if a.Verb == Deliver { // `deliver all` includes held messages
+	if a.Verb == syntax.Deliver { // `deliver all` includes held messages
 		want = func(*sim.Flight) bool { return true }
 	}
 
@@ -177,7 +179,7 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 	r.World.Flights(func(i int, f *sim.Flight) bool {
 		r.evalCost += costPerConditionEval
 		x := fieldsOfMessage(&f.Message)
-		toSelf := a.Verb == Lose && x.from == x.to // a node's message to itself is never lost
+		toSelf := a.Verb == syntax.Lose && x.from == x.to // a node's message to itself is never lost
 		if want(f) && !toSelf && (only == 0 || f.Message.ID == only) && r.matchesMessage(m, &x) {
 			all = append(all, inFlightMessageID{i, f.Message.ID})
 		}
@@ -192,7 +194,7 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 		refusal := r.actOnMessage(f.index, a.Verb, sim.Micros(a.By))
 		if refusal == "" {
 			moved = append(moved, f)
-		} else if a.Reach == All {
+		} else if a.Reach == syntax.All {
 			r.recordStepResult(s, refusal)
 		}
 	}
@@ -202,30 +204,30 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 
 // actOnMessage applies the verb to one message in flight. It returns the reason if that is
 // impossible.
-func (r *Run) actOnMessage(flight int, v Verb, by sim.Micros) (refusal string) {
+func (r *Run) actOnMessage(flight int, v syntax.Verb, by sim.Micros) (refusal string) {
 	w := r.World
 	switch v {
-	case Deliver:
+	case syntax.Deliver:
 		return w.Deliver(flight)
-	case Lose:
+	case syntax.Lose:
 		return w.Lose(flight)
-	case Duplicate:
+	case syntax.Duplicate:
 		w.Copy(flight)
-	case Hold:
+	case syntax.Hold:
 		return w.Hold(flight)
-	case Release:
+	case syntax.Release:
 		return w.Release(flight)
-	case Corrupt:
+	case syntax.Corrupt:
 		w.Corrupt(flight)
-	case DelayBy:
+	case syntax.DelayBy:
 		w.Delay(flight, by)
 	}
 	return ""
 }
 
 // addMessageRule activates a rule for the messages that are sent from now on.
-func (r *Run) addMessageRule(a *Move, x *messageRule) {
-	if x.expiryKind == UntilCondition {
+func (r *Run) addMessageRule(a *syntax.Move, x *messageRule) {
+	if x.expiryKind == syntax.UntilCondition {
 		cond, err := r.trackCondition(&a.Condition)
 		if err != nil {
 			r.reportUnknownName(x.step, err)
@@ -237,10 +239,10 @@ func (r *Run) addMessageRule(a *Move, x *messageRule) {
 	// `release every` ends each earlier `hold every` rule whose messages it all matches. If a
 	// broader `hold every` remains, the release stays active as an exception to it. An example is
 	// `hold every accept` followed by `release every accept S1 -> S2`.
-	if x.action == Release {
+	if x.action == syntax.Release {
 		excepts := false
 		for _, old := range r.messageRules {
-			if old.action == Hold && !old.oneShot && !old.expired {
+			if old.action == syntax.Hold && !old.oneShot && !old.expired {
 				old.expired = x.matcher.isSupersetOf(&old.matcher)
 				excepts = excepts || !old.expired
 			}
@@ -263,7 +265,7 @@ func (mm *messageMatcher) isSupersetOf(m *messageMatcher) bool {
 // it is sent.
 func (r *Run) shouldDropMessage(m *sim.Message) bool {
 	for _, x := range r.messageRules {
-		if x.action == Lose && !x.oneShot && r.ruleApplies(x, m) {
+		if x.action == syntax.Lose && !x.oneShot && r.ruleApplies(x, m) {
 			return true
 		}
 	}
@@ -321,15 +323,15 @@ func (r *Run) applyRulesToDuplicate(flight int) {
 func (r *Run) applyRecurringMessageRules(flight int, id uint32, copied bool) {
 	released := -1 // the last matching `release` rule, which overrides earlier `hold` rules
 	for i, x := range r.messageRules {
-		if x.action == Release && r.ruleApplies(x, r.World.Message(flight)) {
+		if x.action == syntax.Release && r.ruleApplies(x, r.World.Message(flight)) {
 			released = i
 		}
 	}
 	for i, x := range r.messageRules {
 		// `duplicate every` applies only to messages that a node sent, not to random duplicates.
 		// `lose` rules were already applied by shouldDropMessage.
-		skip := x.oneShot || x.action == Lose || x.action == Release ||
-			(x.action == Hold && i < released) || (x.action == Duplicate && copied)
+		skip := x.oneShot || x.action == syntax.Lose || x.action == syntax.Release ||
+			(x.action == syntax.Hold && i < released) || (x.action == syntax.Duplicate && copied)
 		if !skip && r.World.InFlight(flight, id) && r.ruleApplies(x, r.World.Message(flight)) {
 			r.applyMessageRule(x, flight, id)
 		}
@@ -338,7 +340,7 @@ func (r *Run) applyRecurringMessageRules(flight int, id uint32, copied bool) {
 
 // applyMessageRule applies the verb of rule x to a message.
 func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
-	if x.action == Deliver {
+	if x.action == syntax.Deliver {
 		r.scheduler.deferredDeliveries = append(r.scheduler.deferredDeliveries,
 			deferredDelivery{inFlightMessageID{flight, id}, x})
 		return
@@ -352,7 +354,7 @@ func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
 		r.recordStepResult(x.step, r.endpointsErrorPrefix(x.step, &x.matcher)+refusal)
 	case x.oneShot:
 		r.markStepPartlyDone(x.step)
-	case x.action == Hold && refusal == "":
+	case x.action == syntax.Hold && refusal == "":
 		x.heldMessages = append(x.heldMessages, inFlightMessageID{flight, id})
 	}
 }
@@ -418,7 +420,7 @@ func (r *Run) expireMessageRules() {
 		if x.oneShot || x.expired {
 			continue
 		}
-		if (x.expiryKind == UntilTime && r.World.Now >= x.expiresAt) ||
+		if (x.expiryKind == syntax.UntilTime && r.World.Now >= x.expiresAt) ||
 			(x.expiryCondition != nil && r.conditionHolds(x.expiryCondition)) {
 			x.expired = true
 			over = append(over, x)
@@ -446,7 +448,7 @@ func (r *Run) expireMessageRules() {
 // there is one.
 func (r *Run) handOverHeldMessage(f inFlightMessageID) bool {
 	for _, x := range r.messageRules {
-		if x.action == Hold && !x.oneShot && r.ruleApplies(x, r.World.Message(f.index)) {
+		if x.action == syntax.Hold && !x.oneShot && r.ruleApplies(x, r.World.Message(f.index)) {
 			x.heldMessages = append(x.heldMessages, f)
 			return true
 		}
@@ -459,7 +461,8 @@ func (r *Run) nextRuleExpiry() (sim.Micros, bool) {
 	var next sim.Micros
 	found := false
 	for _, x := range r.messageRules {
-		if !x.expired && !x.oneShot && x.expiryKind == UntilTime && (!found || x.expiresAt < next) {
+		if !x.expired && !x.oneShot && x.expiryKind == syntax.UntilTime &&
+			(!found || x.expiresAt < next) {
 			next = x.expiresAt
 			found = true
 		}

@@ -3,6 +3,7 @@ package scenario
 import (
 	"strconv"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/trace"
 )
 
@@ -14,7 +15,7 @@ type messageCounter struct {
 	count       int64
 }
 
-func (r *Run) evalMetric(o *Outcome, c *FigureIs) (met bool, detail string, err *Error) {
+func (r *Run) evalMetric(o *Outcome, c *syntax.FigureIs) (met bool, detail string, err *Error) {
 	n, known, err := r.metricValue(&o.messageCounter, &c.Figure)
 	if err != nil {
 		return false, "", err
@@ -30,11 +31,11 @@ func (r *Run) evalMetric(o *Outcome, c *FigureIs) (met bool, detail string, err 
 }
 
 // isDurationMetric reports whether a metric is a duration rather than a count.
-func isDurationMetric(f *Figure) bool { return f.Name == "latency" }
+func isDurationMetric(f *syntax.Figure) bool { return f.Name == "latency" }
 
 // metricValue returns the current value of a metric. known is false only for the latency of a
 // command that has not been answered.
-func (r *Run) metricValue(t *messageCounter, f *Figure) (n int64, known bool, err *Error) {
+func (r *Run) metricValue(t *messageCounter, f *syntax.Figure) (n int64, known bool, err *Error) {
 	switch f.Name {
 	case "sent":
 		return r.countMessages(t, trace.Send, f)
@@ -58,7 +59,7 @@ func (r *Run) metricValue(t *messageCounter, f *Figure) (n int64, known bool, er
 // countMessages counts the trace events of the given kind whose message matches the metric's
 // selector.
 func (r *Run) countMessages(
-	t *messageCounter, kind trace.Kind, f *Figure,
+	t *messageCounter, kind trace.Kind, f *syntax.Figure,
 ) (n int64, known bool, err *Error) {
 	if !t.hasMatcher {
 		t.hasMatcher = true

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/trace"
 )
 
@@ -25,7 +26,7 @@ func (r *Run) staleNoteEvents() (events []int) {
 	lastNote := 0
 	for i, s := range r.statements {
 		if step, ok := s.(*Step); ok {
-			if _, ok := step.Action.(*Note); ok {
+			if _, ok := step.Action.(*syntax.Note); ok {
 				notes[step.Pos.Line] = step
 				lastNote = i
 			}
@@ -81,13 +82,13 @@ func (r *Run) lastEventMatchingNotes(lastNote int) int {
 
 func isUserAction(s Statement) bool {
 	step, ok := s.(*Step)
-	return ok && step.When.Kind == AtEvent
+	return ok && step.When.Kind == syntax.AtEvent
 }
 
 // hasUnmetExpectation reports whether an expectation about this one run is known to be unmet.
 func (r *Run) hasUnmetExpectation() bool {
 	return r.ended && slices.ContainsFunc(r.claimOutcomes, func(o *Outcome) bool {
-		return !o.Met && o.Expect.Runs.Kind == AllRuns && !Searches(o.Expect.Claim)
+		return !o.Met && o.Expect.Runs.Kind == syntax.AllRuns && !Searches(o.Expect.Claim)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -69,7 +70,7 @@ type randomRun struct {
 	properties []string
 	judged     int // the number of records that the judge has seen
 
-	left       scenario.Explore // the bounds, less the faults that have happened
+	left       syntax.Explore // the bounds, less the faults that have happened
 	lostFields []uint8
 	proposed   map[proposal]int // counts the proposals since each proposer's last restart
 
@@ -121,7 +122,7 @@ func (r *randomRun) oneOf(values ...float64) float64 { return values[r.IntN(len(
 // finish runs to the end, and returns the first property that is violated, or "".
 func (r *randomRun) finish() string {
 	steps := 30 + 10*len(r.place.Nodes) + 30*max(r.left.Elections, 0)
-	if r.left.Depth != scenario.Unbounded {
+	if r.left.Depth != syntax.Unbounded {
 		steps = r.left.Depth - 1
 	}
 
@@ -205,15 +206,15 @@ func (r *randomRun) weight(c sim.Choice) float64 {
 }
 
 func (r *randomRun) mayCrash() bool {
-	if r.left.Crashes == scenario.Unbounded {
+	if r.left.Crashes == syntax.Unbounded {
 		return r.left.Restarts > 0
 	}
 	return r.left.Crashes > 0
 }
 
 func (r *randomRun) mayRestart() bool {
-	if r.left.Restarts == scenario.Unbounded {
-		return r.left.Crashes != scenario.Unbounded
+	if r.left.Restarts == syntax.Unbounded {
+		return r.left.Crashes != syntax.Unbounded
 	}
 	return r.left.Restarts > 0
 }
@@ -237,7 +238,7 @@ func (r *randomRun) take(c sim.Choice) {
 	case sim.ChooseCrash:
 		r.perform(c)
 		// With only a bound on restarts, a node that crashes comes back at once.
-		if r.left.Crashes == scenario.Unbounded {
+		if r.left.Crashes == syntax.Unbounded {
 			r.restart(c.Node)
 		}
 		spend(&r.left.Crashes)

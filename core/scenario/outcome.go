@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -23,11 +24,11 @@ type Outcome struct {
 // conditions now, because the claim depends on when each first became true.
 func (r *Run) newOutcome(x *Expect) *Outcome {
 	o := &Outcome{Expect: x}
-	if c, ok := x.Claim.(*Before); ok {
+	if c, ok := x.Claim.(*syntax.Before); ok {
 		o.firstCondition, _ = r.trackCondition(&c.First) // evalHappensBefore reports any error
 		o.secondCondition, _ = r.trackCondition(&c.Second)
 		for _, w := range [...]*conditionTracker{o.firstCondition, o.secondCondition} {
-			if (w.cond.Kind == RowIs && w.stateVar >= 0) || w.cond.Kind == Quiet {
+			if (w.cond.Kind == syntax.RowIs && w.stateVar >= 0) || w.cond.Kind == syntax.Quiet {
 				r.polledConditions = append(r.polledConditions, w)
 			}
 		}
@@ -64,7 +65,7 @@ func (r *Run) pollExpectationsWithDeadline() {
 			continue
 		}
 		switch o.Expect.Claim.(type) {
-		case *CheckIs, *SameState, *SameChosen:
+		case *syntax.CheckIs, *syntax.SameState, *syntax.SameChosen:
 			// These claims may hold now and fail later, so they are evaluated only at the deadline.
 			continue
 		}
@@ -105,7 +106,7 @@ func (r *Run) evalExpectation(o *Outcome) {
 	o.Met, o.Moot, o.Detail, err = r.evalClaim(o)
 	// If the expectation passed, make sure that it could have failed at all. `in no run` inverts an
 	// expectation, so it passes if o.Met is false. That result is not final before the deadline.
-	none := o.Expect.Runs.Kind == NoRun
+	none := o.Expect.Runs.Kind == syntax.NoRun
 	if err == nil && o.Met != none && !(none && r.evaluatingClaimEarly) {
 		err = r.rejectVacuousClaim(o.Expect.Claim)
 	}
@@ -121,32 +122,32 @@ func (r *Run) evalExpectation(o *Outcome) {
 // names a property and nothing in the run was relevant to it.
 func (r *Run) evalClaim(o *Outcome) (met, vacuous bool, detail string, err *Error) {
 	switch c := o.Expect.Claim.(type) {
-	case *CheckIs:
+	case *syntax.CheckIs:
 		met, vacuous, detail = r.evalPropertyClaim(c)
-	case *Holds:
+	case *syntax.Holds:
 		met, detail, err = r.evalCondition(o, c)
-	case *Before:
+	case *syntax.Before:
 		met, detail, err = r.evalHappensBefore(o, c)
-	case *ExecutedIs:
+	case *syntax.ExecutedIs:
 		met, detail = r.evalExecutedClaim(c)
-	case *HeardIs:
+	case *syntax.HeardIs:
 		met, detail = r.evalClientRepliesClaim(o, c)
-	case *RowsAre:
+	case *syntax.RowsAre:
 		met, detail, err = r.evalStateVarClaim(c)
-	case *LeadersAre:
+	case *syntax.LeadersAre:
 		met, detail = r.evalLeadersClaim(c)
-	case *FigureIs:
+	case *syntax.FigureIs:
 		met, detail, err = r.evalMetric(o, c)
-	case *SameState:
+	case *syntax.SameState:
 		met, detail, err = r.evalSameNodeStateClaim(c)
-	case *SameChosen:
+	case *syntax.SameChosen:
 		met, detail, err = r.evalSameChosenValuesClaim(c)
 	}
 	return met, vacuous, detail, err
 }
 
 // evalPropertyClaim evaluates an expectation about a named property, such as `agree`.
-func (r *Run) evalPropertyClaim(c *CheckIs) (met, vacuous bool, detail string) {
+func (r *Run) evalPropertyClaim(c *syntax.CheckIs) (met, vacuous bool, detail string) {
 	res := r.propertyResult(c)
 	wanted := check.Holds
 	if c.Breaks {
@@ -162,7 +163,7 @@ func (r *Run) evalPropertyClaim(c *CheckIs) (met, vacuous bool, detail string) {
 	return res.Status == wanted, res.Status == check.NotApplicable, detail
 }
 
-func (r *Run) propertyResult(c *CheckIs) check.Result {
+func (r *Run) propertyResult(c *syntax.CheckIs) check.Result {
 	n := max(c.N, 1)
 	switch c.Check {
 	case "decides":

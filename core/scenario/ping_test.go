@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/protocols"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 const pingHeader = "servers S1 S2 S3\nclients C1\ntimeout 50ms\ndetector pings 10ms\n"
@@ -62,12 +63,12 @@ func TestDropActionDropsTheSelectedPing(t *testing.T) {
 }
 
 // lastMessageStep returns the last step of a text, which must act on a message.
-func lastMessageStep(t *testing.T, text string) *Move {
+func lastMessageStep(t *testing.T, text string) *syntax.Move {
 	f, err := Parse("", text, Known())
 	require.NoError(t, err, text)
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err, text)
-	return s.Body[len(s.Body)-1].(*Step).Action.(*Move)
+	return s.Body[len(s.Body)-1].(*Step).Action.(*syntax.Move)
 }
 
 // TestEveryMessageTypeIsSelectableByName checks that each message type can be selected by each of

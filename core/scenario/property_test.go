@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
@@ -78,9 +79,9 @@ func TestCompletionMatchesWhatTheParserAccepts(t *testing.T) {
 		col := len([]rune(p.before)) + 1
 		typed := p.before[strings.LastIndex(p.before, " ")+1:]
 		col -= len([]rune(typed))
-		offers := scenario.Offers(p.above+p.before, p.below, v)
+		offers := syntax.Offers(p.above+p.before, p.below, v)
 		// The scenario may use a synonym of the message type that completion offers.
-		matchesWord := func(o scenario.Offer) bool {
+		matchesWord := func(o syntax.Offer) bool {
 			return o.Word == typed+p.word || scenario.SameKind(o.Word, p.word)
 		}
 		anyWord := hasErrorByColumn(p.above+p.before+"n0b0dy"+p.below, p.line, col) == nil
@@ -95,7 +96,7 @@ func TestCompletionMatchesWhatTheParserAccepts(t *testing.T) {
 		}
 		o := offers[rng.IntN(len(offers))]
 		line := strings.TrimSuffix(p.before, typed) + o.Word
-		if next := scenario.Offers(p.above+line+" ", p.below, v); len(next) > 0 {
+		if next := syntax.Offers(p.above+line+" ", p.below, v); len(next) > 0 {
 			line += " " + next[rng.IntN(len(next))].Word
 		}
 		// Give an unfinished `each` line a value. Otherwise the parser reports an error at the

@@ -13,7 +13,7 @@ import (
 
 // Reached is a state that a search found for a `reachable` or `unreachable` claim.
 type Reached struct {
-	Claim    *Reachable
+	Claim    *syntax.Reachable
 	Shortest int            // the length of the shortest path to the state, in transitions
 	Path     []string       // that path, as the lines of a manually scheduled scenario
 	Then     explore.Result // the statistics of the search when it found the state
@@ -32,7 +32,7 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 
 	parts := 0
 	for _, x := range claims {
-		c, ok := x.Claim.(*Reachable)
+		c, ok := x.Claim.(*syntax.Reachable)
 		if !ok {
 			continue
 		}
@@ -61,7 +61,7 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 // searchPredicate translates a condition into a predicate that the search can evaluate. The
 // predicate examines either a node's current state or past events. To read a node's state, it
 // points r.World at the simulated cluster that the search is visiting.
-func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
+func (r *Run) searchPredicate(x *syntax.Asked) (p explore.Part, err *Error) {
 	c := &x.Condition
 	w, err := r.trackCondition(c)
 	p.Not = x.Not
@@ -71,33 +71,33 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	}
 
 	switch c.Kind {
-	case RowIs, Is, Suspects:
-		if err == nil && c.Kind == RowIs && r.readStateVar(w.node, w.stateVar) == trace.Absent {
+	case syntax.RowIs, syntax.Is, syntax.Suspects:
+		if err == nil && c.Kind == syntax.RowIs && r.readStateVar(w.node, w.stateVar) == trace.Absent {
 			err = r.missingStateVarError(c, w.node)
 		}
 		p.Local = func(world *sim.World) bool {
 			r.World = world
 			return r.conditionHolds(w)
 		}
-	case Chosen, NothingChosen:
-		p.Not = x.Not != (c.Kind == NothingChosen)
+	case syntax.Chosen, syntax.NothingChosen:
+		p.Not = x.Not != (c.Kind == syntax.NothingChosen)
 		if r.Protocol.Judged == nil {
 			p.Fact = func(rec *trace.Record) bool { return r.eventChoosesValue(c, rec) }
 			break
 		}
 		p.Judged = func(j *check.Judge) bool {
 			return slices.ContainsFunc(j.Chosen(), func(x check.Choice) bool {
-				return c.Kind == NothingChosen || (r.isNameOfValue(c.Value, x.Value) &&
+				return c.Kind == syntax.NothingChosen || (r.isNameOfValue(c.Value, x.Value) &&
 					(!c.HasSlot || x.Slot == int64(c.Slot)))
 			})
 		}
-	case Leads:
+	case syntax.Leads:
 		p.Judged = func(j *check.Judge) bool { return j.Leaders().Has(w.node) }
-	case Executed, Accepted, Promised, Heard, Alarmed:
+	case syntax.Executed, syntax.Accepted, syntax.Promised, syntax.Heard, syntax.Alarmed:
 		p.Fact = func(rec *trace.Record) bool { return r.eventMeetsCondition(w, rec) }
-	case Sent, Received:
+	case syntax.Sent, syntax.Received:
 		kind := trace.Send
-		if c.Kind == Received {
+		if c.Kind == syntax.Received {
 			kind = trace.Deliver
 		}
 		p.Fact = func(rec *trace.Record) bool { return r.isMatchingEvent(&w.matcher, kind, rec) }
@@ -112,7 +112,7 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 
 // missingStateVarError returns the error for a condition on a state variable that node n does not
 // have. No state could satisfy such a condition.
-func (r *Run) missingStateVarError(c *Condition, n sim.Node) *Error {
+func (r *Run) missingStateVarError(c *syntax.Condition, n sim.Node) *Error {
 	var has []string
 	for i := range r.stateVars {
 		if r.readStateVar(n, i) != trace.Absent {
@@ -149,7 +149,7 @@ func (s *Search) addReachedState(f *explore.Finding) {
 }
 
 // satisfies reports whether the current state of the run is one that the claim describes.
-func (r *Run) satisfies(claim *Reachable) bool {
+func (r *Run) satisfies(claim *syntax.Reachable) bool {
 	for i := range claim.Parts {
 		part := &claim.Parts[i]
 		tracked, err := r.trackCondition(&part.Condition)
@@ -161,7 +161,7 @@ func (r *Run) satisfies(claim *Reachable) bool {
 }
 
 // evalReachable returns the result of `reachable …` or `unreachable …`.
-func (s *Search) evalReachable(c *Reachable) (met bool, detail string) {
+func (s *Search) evalReachable(c *syntax.Reachable) (met bool, detail string) {
 	for i := range s.Reached {
 		if x := &s.Reached[i]; x.Claim == c {
 			return !c.Not, "yes: " + x.Text()

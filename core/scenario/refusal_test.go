@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 func TestImpossibleStepIsRefusedWithItsPosition(t *testing.T) {
@@ -222,7 +223,7 @@ func TestSelectingAnUnknownScenarioCaseIsRefused(t *testing.T) {
 func TestEndlessRunStopsAfterAVirtualMinuteWithANotice(t *testing.T) {
 	v := requirePassed(t, oneServer+"retry 500ms\ncut C1 -> S1\nC1 sends m1\nexpect not quiet\n")
 	require.False(t, v.First.Quiet)
-	require.EqualValues(t, 60*Second, v.First.Virtual)
+	require.EqualValues(t, 60*syntax.Second, v.First.Virtual)
 	lines := traceJSON(t, oneServer+"retry 500ms\ncut C1 -> S1\nC1 sends m1\n")
 	require.Contains(t, lines[len(lines)-1], `"note":"not quiet"`)
 }

@@ -3,6 +3,7 @@ package scenario
 import (
 	"slices"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -14,14 +15,14 @@ import (
 // command. The sequence counts as finished while the client waits, and restarts when the reply
 // arrives.
 type repeatingSend struct {
-	commands        []Command
+	commands        []syntax.Command
 	delayAfterReply sim.Micros
 	numSent         int       // how many commands were sent so far
 	lastCommand     sim.Value // the last command sent
 }
 
 // beginRepeatingSend starts a repeating send (`every 5s`) for each client that step s names.
-func (r *Run) beginRepeatingSend(s *Step, a *Send) {
+func (r *Run) beginRepeatingSend(s *Step, a *syntax.Send) {
 	if r.isManuallyScheduled() {
 		r.recordStepResult(s, "`every` needs a timed schedule, but this run is scheduled by hand")
 		return
@@ -58,7 +59,7 @@ func (r *Run) beginRepeatingSend(s *Step, a *Send) {
 func (r *Run) sendRepeatedCommand(c *stepSequence) {
 	x := c.repeatingSend
 	step := c.statements[0].(*Step)
-	send := step.Action.(*Send)
+	send := step.Action.(*syntax.Send)
 	c.dueAt = r.World.Now + x.delayAfterReply
 	if (step.NamesLeader && !r.findLeader()) || !r.World.Up(r.nodeByName(send.Clients[0])) {
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/protocols"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -14,7 +15,7 @@ import (
 const (
 	MaxEvents      = 1_000_000  // events in one run
 	MaxFileEvents  = 20_000_000 // events in all runs of a file
-	maxVirtualTime = 60 * Second
+	maxVirtualTime = 60 * syntax.Second
 )
 
 // Run is one run of a scenario: a simulated world, the script that drives it, and the checks that
@@ -201,7 +202,7 @@ func onlyStepsAndSearches(body []Statement) []Statement {
 	var steps []Statement
 	for _, s := range body {
 		switch s.(type) {
-		case *Step, *Explore:
+		case *Step, *syntax.Explore:
 			steps = append(steps, s)
 		}
 	}

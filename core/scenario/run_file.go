@@ -343,7 +343,7 @@ func (br *caseBlockResults) addViolation(c check.Result, seed uint64) {
 func (br *caseBlockResults) sampleMetrics(r *Run) {
 	i := 0
 	for _, s := range r.Scenario.Body {
-		m, ok := s.(*Measure)
+		m, ok := s.(*syntax.Measure)
 		if !ok {
 			continue
 		}
@@ -397,15 +397,15 @@ func (br *caseBlockResults) summarizeExpectation(i int, o *Outcome) string {
 // holdsInEnoughRuns reports whether an expectation held in as many runs as x requires, such as `in
 // at least 990 runs`. runs is the total number of runs, met is the number in which it held, and
 // vacuous is the number in which there was nothing to check.
-func holdsInEnoughRuns(x *Runs, met, vacuous, runs int) bool {
+func holdsInEnoughRuns(x *syntax.Runs, met, vacuous, runs int) bool {
 	switch x.Kind {
-	case ExactRuns:
+	case syntax.ExactRuns:
 		return met == x.N
-	case AtLeastRuns:
+	case syntax.AtLeastRuns:
 		return met >= x.N
-	case SomeRun:
+	case syntax.SomeRun:
 		return met > 0
-	case NoRun:
+	case syntax.NoRun:
 		return met == 0
 	}
 	// Runs with nothing to check are acceptable, as long as at least one run met the claim.

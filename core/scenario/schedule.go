@@ -1,6 +1,9 @@
 package scenario
 
-import "github.com/synodlab/synod/core/sim"
+import (
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
+	"github.com/synodlab/synod/core/sim"
+)
 
 // This file decides what happens next in a run. In a timed run, the virtual clock decides. In a
 // manually scheduled (by-hand) run, the scenario's steps decide, except during a `run` or `step`.
@@ -17,13 +20,13 @@ func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
 	}
 
 	switch a := s.Action.(type) {
-	case *Advance:
+	case *syntax.Advance:
 		g.eventsLeft = a.Events
-	case *Proceed:
+	case *syntax.Proceed:
 		switch a.Until {
-		case UntilTime:
+		case syntax.UntilTime:
 			g.endTime = r.World.Now + sim.Micros(a.For)
-		case UntilCondition:
+		case syntax.UntilCondition:
 			var err *Error
 			if g.endCondition, err = r.trackCondition(&a.Condition); err != nil {
 				r.reportUnknownName(s, err)
@@ -122,7 +125,7 @@ func (r *Run) advanceManualSchedule() {
 // whether disks can be wiped. A caller that never calls Advance can add steps to that text just for
 // this purpose.
 func (r *Run) Do(s *Step) error {
-	if a, ok := s.Action.(*Proceed); ok {
+	if a, ok := s.Action.(*syntax.Proceed); ok {
 		r.runFor(sim.Micros(a.For))
 		return r.Err()
 	}

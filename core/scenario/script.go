@@ -97,7 +97,7 @@ func (r *Run) buildStepSequences(common, own int) {
 		// separately. The lines after it continue the main sequence of statements.
 		if isTimedIndependently(s) || main == nil {
 			c = &stepSequence{numPrecedingWaitSteps: barriers}
-			if x, ok := s.(*Step); ok && x.When.Kind == AtEvent && !byHand {
+			if x, ok := s.(*Step); ok && x.When.Kind == syntax.AtEvent && !byHand {
 				// `at event N` does not wait for an earlier `run` or `step`
 				c.numPrecedingWaitSteps = 0
 			}
@@ -139,7 +139,7 @@ func (r *Run) registerStatement(s Statement) bool {
 func isTimedIndependently(s Statement) bool {
 	switch x := s.(type) {
 	case *Step:
-		return x.When.Kind != Next && x.When.Kind != After
+		return x.When.Kind != syntax.Next && x.When.Kind != syntax.After
 	case *Expect:
 		return x.HasAt
 	}
@@ -154,7 +154,7 @@ func isWaitStep(s Statement) bool {
 		return false
 	}
 	switch x.Action.(type) {
-	case *Proceed, *Advance:
+	case *syntax.Proceed, *syntax.Advance:
 		return true
 	}
 	return false
@@ -186,19 +186,19 @@ func (r *Run) startStepSequence(c *stepSequence) {
 		}
 
 		switch x.When.Kind {
-		case At:
+		case syntax.At:
 			c.dueAt = sim.Micros(x.When.Time)
-		case After:
+		case syntax.After:
 			c.dueAt += sim.Micros(x.When.Time)
-		case Once, Whenever:
+		case syntax.Once, syntax.Whenever:
 			c.awaitsTrigger = true
-			c.repeats = x.When.Kind == Whenever
+			c.repeats = x.When.Kind == syntax.Whenever
 			var err *Error
 			if c.trigger, err = r.trackCondition(&x.When.Condition); err != nil {
 				r.reportUnknownName(x, err)
 				r.abandonStepSequence(c)
 			}
-		case AtEvent:
+		case syntax.AtEvent:
 			c.awaitsTrigger = true
 		}
 	}
@@ -289,7 +289,7 @@ func (r *Run) scheduleNextStatement(c *stepSequence) {
 		}
 		return
 	}
-	if x, ok := c.statements[c.nextIndex].(*Step); ok && x.When.Kind == After {
+	if x, ok := c.statements[c.nextIndex].(*Step); ok && x.When.Kind == syntax.After {
 		c.dueAt += sim.Micros(x.When.Time)
 	}
 }
@@ -347,7 +347,7 @@ func (r *Run) triggerOccurred(c *stepSequence) bool {
 	if c.isPendingManualScheduling() {
 		return r.scheduler.activeWait == nil && !r.hasUnfinishedStepsBefore(c)
 	}
-	if x.When.Kind == AtEvent {
+	if x.When.Kind == syntax.AtEvent {
 		if uint64(len(r.Log.Records)) <= x.When.Event {
 			return false
 		}

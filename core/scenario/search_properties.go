@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 // shouldRunExploreStatement reports whether the search at r.statements[i] should run. If the
@@ -21,7 +22,7 @@ func (r *Run) shouldRunExploreStatement(i int) bool {
 func (r *Run) expectationsOfSearch(at int) (claims []*Expect) {
 	for _, s := range r.statements[at+1:] {
 		switch x := s.(type) {
-		case *Explore:
+		case *syntax.Explore:
 			return claims
 		case *Expect:
 			if Searches(x.Claim) {
@@ -48,12 +49,12 @@ func (r *Run) propertiesToSearch(at int) (g searchProperties, err *Error) {
 	all := false
 	for _, x := range claims {
 		switch c := x.Claim.(type) {
-		case *Violation:
+		case *syntax.Violation:
 			err = r.addSearchProperties(&g, x, c.Check)
-		case *Safe:
+		case *syntax.Safe:
 			err = r.addSearchProperties(&g, x, c.Checks...)
 			all = true
-		case *Count:
+		case *syntax.Count:
 			all = all || c.What == "shortest"
 		}
 		if err != nil {
@@ -74,8 +75,8 @@ func (r *Run) safetyProperties() []string {
 }
 
 // isPlainSafe reports whether c is `expect safe` without any names, which is about every property.
-func isPlainSafe(c Claim) bool {
-	safe, ok := c.(*Safe)
+func isPlainSafe(c syntax.Claim) bool {
+	safe, ok := c.(*syntax.Safe)
 	return ok && len(safe.Checks) == 0
 }
 

@@ -18,16 +18,16 @@ func (r *Run) evalClaimAboutSearch(x *Expect) (met bool, detail string) {
 		return false, "the search above it did not run"
 	}
 	switch c := x.Claim.(type) {
-	case *Safe:
+	case *syntax.Safe:
 		return s.provedSafe(c.Checks), s.Text()
-	case *Violation:
-		return s.violatesProperty(c.Check, x.Runs.Kind == NoRun), s.Text()
-	case *Count:
+	case *syntax.Violation:
+		return s.violatesProperty(c.Check, x.Runs.Kind == syntax.NoRun), s.Text()
+	case *syntax.Count:
 		n, known := s.statisticByName(c.What, r.expectedViolationName(s, x))
 		return known && n == c.N, s.Text()
-	case *Ends:
+	case *syntax.Ends:
 		return s.evalEndStateClaim(c)
-	case *Reachable:
+	case *syntax.Reachable:
 		return s.evalReachable(c)
 	}
 	return false, ""
@@ -74,8 +74,8 @@ func (r *Run) expectedViolationName(s *Search, x *Expect) (check string) {
 		if o.Expect == x {
 			break
 		}
-		c, ok := o.Expect.Claim.(*Violation)
-		if ok && o.Expect.Runs.Kind != NoRun && r.searchForExpectation(o.Expect) == s {
+		c, ok := o.Expect.Claim.(*syntax.Violation)
+		if ok && o.Expect.Runs.Kind != syntax.NoRun && r.searchForExpectation(o.Expect) == s {
 			check = c.Check
 		}
 	}
@@ -87,7 +87,7 @@ func (r *Run) expectedViolationName(s *Search, x *Expect) (check string) {
 func (r *Run) searchForExpectation(x *Expect) (last *Search) {
 	for _, s := range r.statements {
 		switch s := s.(type) {
-		case *Explore:
+		case *syntax.Explore:
 			last = nil
 			for _, search := range r.searches {
 				if search.Explore == s && search.handlesClaim(x.Claim) {
@@ -116,7 +116,7 @@ func (s *Search) expectationOutcomes() (claims []*Outcome) {
 // hasEndStateClaims reports whether any expectation concerns the end states of the search.
 func (s *Search) hasEndStateClaims() bool {
 	return slices.ContainsFunc(s.expectationOutcomes(), func(o *Outcome) bool {
-		_, ends := o.Expect.Claim.(*Ends)
+		_, ends := o.Expect.Claim.(*syntax.Ends)
 		return ends
 	})
 }

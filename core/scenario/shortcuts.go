@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 )
 
@@ -172,26 +173,28 @@ func (s *Search) networkArguments() arguments {
 
 // stepArguments returns the arguments that a step above the `explore` line preserves. None
 // preserves independentBallots, because a step can make the proposers differ from each other.
-func (s *Search) stepArguments(action Action) arguments {
+func (s *Search) stepArguments(action syntax.Action) arguments {
 	// Paxos tolerates these events.
 	const tolerated = correctRules | soundLearning
 
 	switch a := action.(type) {
-	case *Propose, *Lead, *Fire, *Suspect, *Crash, *Pause, *Resume, *Sync, *Partition, *Heal, *Cut,
-		*Mend, *Move, *Proceed, *Advance, *Note, *Open, *Clock, *Topology, *Calm, *Rest:
+	case *syntax.Propose, *syntax.Lead, *syntax.Fire, *syntax.Suspect, *syntax.Crash,
+		*syntax.Pause, *syntax.Resume, *syntax.Sync, *syntax.Partition, *syntax.Heal, *syntax.Cut,
+		*syntax.Mend, *syntax.Move, *syntax.Proceed, *syntax.Advance, *syntax.Note, *syntax.Open,
+		*syntax.Clock, *syntax.Topology, *syntax.Calm, *syntax.Rest:
 		return tolerated
-	case *Restart:
+	case *syntax.Restart:
 		if !a.Backup && a.Last == 0 && len(a.Losing) == 0 {
 			return tolerated
 		}
-	case *Wear:
-		if a.Does == DiskSyncs || a.Does == DiskStalls || a.Does == DiskBehaves {
+	case *syntax.Wear:
+		if a.Does == syntax.DiskSyncs || a.Does == syntax.DiskStalls || a.Does == syntax.DiskBehaves {
 			return tolerated
 		}
-	case *Send, *Resend:
+	case *syntax.Send, *syntax.Resend:
 		// A proposer picks a number for each command.
 		return correctRules
-	case *Wipe:
+	case *syntax.Wipe:
 		// In Paxos, a node never votes again after it has lost its disk.
 		if s.run.Protocol.Decree != nil {
 			return correctRules
@@ -235,10 +238,10 @@ func (s *Search) goalArguments() arguments {
 }
 
 // choosesTwoValues reports whether a claim describes only states in which two values are chosen.
-func choosesTwoValues(claim *Reachable) bool {
+func choosesTwoValues(claim *syntax.Reachable) bool {
 	chosen := map[string]bool{}
 	for i := range claim.Parts {
-		if part := &claim.Parts[i]; !part.Not && part.Condition.Kind == Chosen {
+		if part := &claim.Parts[i]; !part.Not && part.Condition.Kind == syntax.Chosen {
 			chosen[part.Condition.Value] = true
 		}
 	}

@@ -66,7 +66,7 @@ func (r *Run) standaloneText(s *Step) string {
 	}
 
 	prefix, rest := syntax.SplitPrefix(s)
-	if move, ok := s.Action.(*Move); ok {
+	if move, ok := s.Action.(*syntax.Move); ok {
 		// The parser refuses an unknown message even after `try`. Keep only the step's timing.
 		if _, err := r.newMessageMatcher(&move.Message); err != nil {
 			return prefix + "open here"
@@ -101,7 +101,7 @@ func (r *Run) reportSkippedSteps() []Skip {
 // endpointsErrorPrefix returns a prefix such as "S1 -> S2: " that identifies the message of m in an
 // error. It returns "" if the step concerns only one message.
 func (r *Run) endpointsErrorPrefix(s *Step, m *messageMatcher) string {
-	a, ok := s.Action.(*Move)
+	a, ok := s.Action.(*syntax.Move)
 	if !ok || max(len(a.Message.From), 1)*max(len(a.Message.To), 1) == 1 {
 		return ""
 	}

@@ -53,13 +53,13 @@ func (r *Run) readStateVar(n sim.Node, row int) sim.Cell {
 
 // compareStateVar compares a state variable at node n with text. name is the variable's name as the
 // scenario writes it, which selects the notation for an empty value.
-func (r *Run) compareStateVar(n sim.Node, row int, name string, op Op, text string) bool {
+func (r *Run) compareStateVar(n sim.Node, row int, name string, op syntax.Op, text string) bool {
 	c := r.readStateVar(n, row)
 	if c == trace.Absent {
 		return false
 	}
-	if op == Equal || op == NotEqual {
-		return r.stateValueEquals(c, row, name, text) == (op == Equal)
+	if op == syntax.Equal || op == syntax.NotEqual {
+		return r.stateValueEquals(c, row, name, text) == (op == syntax.Equal)
 	}
 	x, ok := r.stateValueAsInt(c, row, name)
 	y, err := strconv.ParseInt(text, 10, 64)
@@ -67,17 +67,17 @@ func (r *Run) compareStateVar(n sim.Node, row int, name string, op Op, text stri
 }
 
 // evalComparison reports whether `x op y`.
-func evalComparison(x int64, op Op, y int64) bool {
+func evalComparison(x int64, op syntax.Op, y int64) bool {
 	switch op {
-	case Equal:
+	case syntax.Equal:
 		return x == y
-	case NotEqual:
+	case syntax.NotEqual:
 		return x != y
-	case Less:
+	case syntax.Less:
 		return x < y
-	case LessOrEqual:
+	case syntax.LessOrEqual:
 		return x <= y
-	case Greater:
+	case syntax.Greater:
 		return x > y
 	}
 	return x >= y

@@ -9,26 +9,26 @@ import (
 // rejectVacuousClaim returns an error if a claim is about something that cannot happen in this run,
 // because such an expectation can never fail. For example, `S1 executed nothing` always holds in a
 // protocol that executes no commands.
-func (r *Run) rejectVacuousClaim(c Claim) *Error {
+func (r *Run) rejectVacuousClaim(c syntax.Claim) *Error {
 	switch c := c.(type) {
-	case *Holds:
+	case *syntax.Holds:
 		return r.rejectVacuousCondition(&c.Condition)
-	case *Before:
+	case *syntax.Before:
 		if err := r.rejectVacuousCondition(&c.First); err != nil {
 			return err
 		}
 		return r.rejectVacuousCondition(&c.Second)
-	case *ExecutedIs:
-		return r.rejectVacuousCondition(&Condition{Kind: Executed, Node: c.Node})
-	case *HeardIs:
-		return r.rejectVacuousCondition(&Condition{Kind: Heard, Node: c.Node})
-	case *LeadersAre:
+	case *syntax.ExecutedIs:
+		return r.rejectVacuousCondition(&syntax.Condition{Kind: syntax.Executed, Node: c.Node})
+	case *syntax.HeardIs:
+		return r.rejectVacuousCondition(&syntax.Condition{Kind: syntax.Heard, Node: c.Node})
+	case *syntax.LeadersAre:
 		return r.checkProtocolPerforms(Pos{}, protocols.Leads, "no node ever leads")
-	case *FigureIs:
+	case *syntax.FigureIs:
 		if c.Figure.Name == "rounds" || c.Figure.Name == "preempted" {
 			return r.checkProtocolPerforms(Pos{}, protocols.Rounds, "there are no rounds")
 		}
-	case *SameState:
+	case *syntax.SameState:
 		for _, n := range r.nodesByName(c.Nodes) {
 			if _, has := r.World.AppendMachine(nil, n); !has && c.Case == "" {
 				return r.neverHappensInProtocolError(Pos{},
@@ -41,17 +41,17 @@ func (r *Run) rejectVacuousClaim(c Claim) *Error {
 }
 
 // rejectVacuousCondition is like rejectVacuousClaim, but for a single condition.
-func (r *Run) rejectVacuousCondition(c *Condition) *Error {
+func (r *Run) rejectVacuousCondition(c *syntax.Condition) *Error {
 	acts := r.Protocol.Acts
 	switch c.Kind {
-	case Chosen, NothingChosen:
+	case syntax.Chosen, syntax.NothingChosen:
 		if r.Protocol.Judged == nil {
 			return r.checkProtocolPerforms(c.Pos, protocols.Executes, "nothing is chosen")
 		}
 		if r.Protocol.Judged(&r.cluster, r.protocolOptions).Quorum == 0 {
 			return r.neverHappensInProtocolError(c.Pos, "nothing is chosen with these options")
 		}
-	case Executed:
+	case syntax.Executed:
 		if !acts.Has(protocols.Executes) && !acts.Has(protocols.Learns) {
 			return r.neverHappensInProtocolError(c.Pos, "no node executes anything")
 		}
@@ -59,7 +59,7 @@ func (r *Run) rejectVacuousCondition(c *Condition) *Error {
 			return r.errorAt(c.Pos, "`"+c.Node+"` is a client, which executes nothing",
 				"a server, or `"+c.Node+" heard …`")
 		}
-	case Heard:
+	case syntax.Heard:
 		if !r.Protocol.Client {
 			return r.neverHappensInProtocolError(c.Pos, "no client gets a reply")
 		}
@@ -67,12 +67,12 @@ func (r *Run) rejectVacuousCondition(c *Condition) *Error {
 			return r.errorAt(c.Pos, "`"+c.Node+"` is not a client, so it gets no replies",
 				"a client, or `"+c.Node+" executed …`")
 		}
-	case Accepted:
+	case syntax.Accepted:
 		return r.checkProtocolPerforms(c.Pos, protocols.Accepts,
 			"no node accepts numbered proposals")
-	case Promised:
+	case syntax.Promised:
 		return r.checkProtocolPerforms(c.Pos, protocols.Promises, "no node makes promises")
-	case Leads:
+	case syntax.Leads:
 		return r.checkProtocolPerforms(c.Pos, protocols.Leads, "no node ever leads")
 	}
 

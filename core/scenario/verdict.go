@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 // Verdict is the result of running a file. It holds the details of the first run, the results of
@@ -107,7 +108,7 @@ func (v *RunVerdict) decidePassed(r *Run) {
 		claimed = claimed || expectsViolation(o.Expect)
 		// An expectation such as `in some run` concerns all runs together, so it cannot fail a
 		// single run.
-		v.Passed = v.Passed && (o.Met || o.Expect.Runs.Kind != AllRuns)
+		v.Passed = v.Passed && (o.Met || o.Expect.Runs.Kind != syntax.AllRuns)
 	}
 	v.Expectations = append(v.Expectations, r.neverRunSteps...)
 	v.Passed = v.Passed && len(r.neverRunSteps) == 0
@@ -119,14 +120,6 @@ func (v *RunVerdict) decidePassed(r *Run) {
 		func(c check.Result) bool { return c.Status == check.Breaks })
 	v.Unclaimed = broken && !claimed
 	v.Passed = v.Passed && !v.Unclaimed
-}
-
-// AppendTrace appends the run's events as lines of JSON.
-func (r *Run) AppendTrace(dst []byte) []byte {
-	for i := range r.Log.Records {
-		dst = r.Log.AppendJSON(dst, i)
-	}
-	return dst
 }
 
 // Warnings returns warnings about steps that ran, but may not do what the author intended.
@@ -166,6 +159,6 @@ func (s *metricSamples) summarize() Measured {
 // expectsViolation reports whether x expects a property to be violated. `in no run breaks …` does
 // not count, because it expects the opposite.
 func expectsViolation(x *Expect) bool {
-	c, ok := x.Claim.(*CheckIs)
-	return ok && c.Breaks && x.Runs.Kind != NoRun
+	c, ok := x.Claim.(*syntax.CheckIs)
+	return ok && c.Breaks && x.Runs.Kind != syntax.NoRun
 }

@@ -174,7 +174,7 @@ func (s *Search) stepsAbove() (steps []*Step) {
 func (s *Search) hasRandomFaults() bool {
 	h := &s.run.Scenario.Header
 	return h.Network.Loss > 0 || h.Network.Duplicate > 0 ||
-		slices.ContainsFunc(h.Links, func(l Link) bool { return l.Loss > 0 || l.Duplicate > 0 })
+		slices.ContainsFunc(h.Links, func(l syntax.Link) bool { return l.Loss > 0 || l.Duplicate > 0 })
 }
 
 // startsWithRunInProgress reports whether the run would continue on its own from the point where

@@ -256,7 +256,7 @@ func (r *Run) doneAndPendingSteps(textOf func(*Step) string) (done, later []stri
 			if text := stepTextWithoutTiming(x.Action); text != "" && text[0] != ' ' {
 				later = append(later, "try "+text)
 			}
-		case !byHand && x.When.Kind == Next && i > 0 &&
+		case !byHand && x.When.Kind == syntax.Next && i > 0 &&
 			(i == r.numSharedStatements || i == r.controlBlockStart):
 			// The first step of a `case` or `control` block runs at time 0, not after the shared
 			// steps above it. The new text has no blocks, so state the time explicitly.
@@ -272,17 +272,17 @@ func (r *Run) doneAndPendingSteps(textOf func(*Step) string) (done, later []stri
 
 // actionHasEmptyNodeList reports whether a step applies to an empty list of nodes. Such a step does
 // nothing, and its text is not a valid line.
-func actionHasEmptyNodeList(a Action) bool {
+func actionHasEmptyNodeList(a syntax.Action) bool {
 	switch a := a.(type) {
-	case *Crash:
+	case *syntax.Crash:
 		return len(a.Nodes) == 0
-	case *Restart:
+	case *syntax.Restart:
 		return len(a.Nodes) == 0
-	case *Wipe:
+	case *syntax.Wipe:
 		return len(a.Nodes) == 0
-	case *Pause:
+	case *syntax.Pause:
 		return len(a.Nodes) == 0
-	case *Resume:
+	case *syntax.Resume:
 		return len(a.Nodes) == 0
 	}
 	return false
@@ -290,7 +290,7 @@ func actionHasEmptyNodeList(a Action) bool {
 
 // stepTextWithoutTiming returns the text of a step that sends commands or begins a round, without
 // its timing. For any other step it returns "".
-func stepTextWithoutTiming(a Action) string {
+func stepTextWithoutTiming(a syntax.Action) string {
 	with := func(has bool, n uint64) string {
 		if !has {
 			return ""
@@ -298,7 +298,7 @@ func stepTextWithoutTiming(a Action) string {
 		return " with " + strconv.FormatUint(n, 10)
 	}
 	switch a := a.(type) {
-	case *Send:
+	case *syntax.Send:
 		text := strings.Join(a.Clients, " ") + " sends"
 		for i := range a.Commands {
 			text += " " + a.Commands[i].Text
@@ -310,9 +310,9 @@ func stepTextWithoutTiming(a Action) string {
 			text += " to " + strings.Join(a.To, " ")
 		}
 		return text
-	case *Propose:
+	case *syntax.Propose:
 		return strings.Join(a.Nodes, " ") + " proposes " + a.Value + with(a.HasNumber, a.Number)
-	case *Lead:
+	case *syntax.Lead:
 		return strings.Join(a.Nodes, " ") + " leads" + with(a.HasNumber, a.Number)
 	}
 	return ""
@@ -328,7 +328,7 @@ func (r *Run) valuesToPropose() (values []string) {
 	}
 	for _, s := range r.statements {
 		if x, ok := s.(*Step); ok {
-			if p, ok := x.Action.(*Propose); ok {
+			if p, ok := x.Action.(*syntax.Propose); ok {
 				add(p.Value)
 			}
 		}

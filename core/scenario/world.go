@@ -68,7 +68,7 @@ func (r *Run) initSimulator(rows bool) error {
 	r.World.Renew(&r.cluster, schema, world, boot)
 	r.applyLinkSettings(h)
 	if h.Network.Topology != "" {
-		r.applyTopology(&Topology{Shape: h.Network.Topology})
+		r.applyTopology(&syntax.Topology{Shape: h.Network.Topology})
 	}
 	return nil
 }
@@ -84,10 +84,10 @@ func Known() *Vocabulary {
 
 // addProtocolVocabulary adds the names that protocol p defines to v.
 func addProtocolVocabulary(v *Vocabulary, p *protocols.Protocol) {
-	w := ProtocolWords{Name: p.Name, Title: p.Title, Timers: p.Timers, MaxNodes: p.MaxNodes}
+	w := syntax.ProtocolWords{Name: p.Name, Title: p.Title, Timers: p.Timers, MaxNodes: p.MaxNodes}
 	w.Disk = appendIfAbsent(w.Disk, p.Fields...)
 	for _, o := range p.Options {
-		w.Options = append(w.Options, OptionWords{
+		w.Options = append(w.Options, syntax.OptionWords{
 			Name:   o.Name,
 			Values: o.Values,
 			List:   o.List,
@@ -149,9 +149,9 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 		}
 	}
 
-	if h.Retry.Kind != RetryNever {
+	if h.Retry.Kind != syntax.RetryNever {
 		r.cluster.Retry = sim.Range{Lo: sim.Micros(h.Retry.Time), Hi: sim.Micros(h.Retry.Time)}
-		r.cluster.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
+		r.cluster.RetryTo = sim.RetryTo(h.Retry.Kind - syntax.RetrySame)
 	}
 
 	r.cluster.Reborn = r.wipedNodeMayRejoin()
@@ -172,9 +172,9 @@ func (r *Run) wipedNodeMayRejoin() bool {
 	for _, s := range r.statements {
 		if step, ok := s.(*Step); ok {
 			switch step.Action.(type) {
-			case *Wipe:
+			case *syntax.Wipe:
 				wiped = true
-			case *Join, *Members:
+			case *syntax.Join, *syntax.Members:
 				taken = true
 			}
 		}
@@ -186,14 +186,14 @@ func (r *Run) wipedNodeMayRejoin() bool {
 // then keep using its disk.
 func statementMayLoseDiskData(s Statement) bool {
 	switch x := s.(type) {
-	case *Explore:
+	case *syntax.Explore:
 		return len(x.Losing) > 0
 	case *Step:
-		if a, ok := x.Action.(*Restart); ok {
+		if a, ok := x.Action.(*syntax.Restart); ok {
 			return a.Backup || a.Last > 0 || len(a.Losing) > 0
 		}
-		a, ok := x.Action.(*Wear)
-		return ok && a.Does == DiskLies
+		a, ok := x.Action.(*syntax.Wear)
+		return ok && a.Does == syntax.DiskLies
 	}
 	return false
 }
@@ -222,7 +222,7 @@ func (r *Run) registerCommandKeys() {
 		if step == nil {
 			continue
 		}
-		send, _ := step.Action.(*Send)
+		send, _ := step.Action.(*syntax.Send)
 		if send == nil {
 			continue
 		}
@@ -244,7 +244,7 @@ var roleByKeyword = map[string]sim.Role{
 	"coordinator": sim.Coordinator, "participants": sim.Participant, "spares": sim.Spare,
 }
 
-func toSimTimeRange(s Span) sim.Range {
+func toSimTimeRange(s syntax.Span) sim.Range {
 	return sim.Range{Lo: sim.Micros(s.Lo), Hi: sim.Micros(s.Hi)}
 }
 
@@ -282,7 +282,7 @@ func (r *Run) applyLinkSettings(h *Header) {
 	}
 }
 
-func (r *Run) configureLink(h *Header, l *Link, from, to sim.Node) {
+func (r *Run) configureLink(h *Header, l *syntax.Link, from, to sim.Node) {
 	if l.Delay != nil {
 		r.World.SetDelay(from, to, toSimTimeRange(*l.Delay))
 	}

@@ -71,9 +71,6 @@ func (w *World) Jump(n Node, by Micros) (refusal string) {
 	return ""
 }
 
-// Clock returns the local time of n.
-func (w *World) Clock(n Node) Micros { return w.nodes[n].clock.localTime(w.Now) }
-
 // rescheduleTimers reschedules the running timers of n after its clock has changed.
 func (w *World) rescheduleTimers(n Node) {
 	nd := &w.nodes[n]

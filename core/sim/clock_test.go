@@ -10,18 +10,18 @@ import (
 func TestClockFollowsRateChangesAndJumps(t *testing.T) {
 	w := twoNodeWorld(Settings{})
 	w.Now = 1000
-	require.EqualValues(t, 1000, w.Clock(0))
+	require.EqualValues(t, 1000, w.localTime(0))
 	require.Equal(t, "", w.SetRate(0, 150))
 	w.Now = 2000
-	require.EqualValues(t, 2500, w.Clock(0))
+	require.EqualValues(t, 2500, w.localTime(0))
 	w.Jump(0, -700)
-	require.EqualValues(t, 1800, w.Clock(0))
+	require.EqualValues(t, 1800, w.localTime(0))
 	w.Jump(0, -5000)
-	require.Zero(t, w.Clock(0), "no clock shows less than 0")
+	require.Zero(t, w.localTime(0), "no clock shows less than 0")
 	w.SetRate(0, 50)
 	w.Now = 2100
-	require.EqualValues(t, 50, w.Clock(0))
-	require.EqualValues(t, 2100, w.Clock(1), "the others go on")
+	require.EqualValues(t, 50, w.localTime(0))
+	require.EqualValues(t, 2100, w.localTime(1), "the others go on")
 	require.NotEqual(t, "", w.SetRate(0, 0))
 	require.NotEqual(t, "", w.SetRate(0, MaxRate+1))
 }
@@ -71,3 +71,5 @@ func TestRepeatedlyResetTimerFiresOnce(t *testing.T) {
 		}
 	})
 }
+
+func (w *World) localTime(n Node) Micros { return w.nodes[n].clock.localTime(w.Now) }

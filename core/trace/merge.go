@@ -303,9 +303,6 @@ func (r *Reader) estimateClockOffsets() {
 // Began returns the time at which the log begins, on the clock of the first node.
 func (r *Reader) Began() int64 { return r.baseTime }
 
-// Behind returns the offset, in microseconds, that Merge adds to the clock of node n.
-func (r *Reader) Behind(n Node) int64 { return r.queues[n].clockOffset }
-
 // reportedTimeWatermark returns the time up to which every responding node has reported its events.
 func (r *Reader) reportedTimeWatermark() int64 {
 	at := r.newestTime()

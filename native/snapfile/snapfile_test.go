@@ -218,7 +218,10 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		restored, err := kv.Restore(s.AppendState(nil))
+		loader := kv.NewLoader()
+		_, err = loader.Write(s.AppendState(nil))
+		require.NoError(t, err)
+		restored, err := loader.Store()
 		require.NoError(t, err)
 		require.Equal(t, s.Hash(), restored.Hash())
 		again, _, err := read(encodeStore(t, s), Options{})

@@ -41,7 +41,11 @@ func traceLink(t testing.TB, id string) string {
 	r, err := startScenario(link.Link{Text: entry.Text})
 	require.NoError(t, err)
 	require.NoError(t, r.Finish())
-	return "t" + fragmentOf(string(r.AppendTrace(nil)))[1:]
+	var lines []byte
+	for i := range r.Log.Records {
+		lines = r.Log.AppendJSON(lines, i)
+	}
+	return "t" + fragmentOf(string(lines))[1:]
 }
 
 func get(path string) *httptest.ResponseRecorder {

@@ -149,9 +149,6 @@ func (w *World) Fail(name, format string, args ...any) {
 	}
 }
 
-// Over reports whether the run has ended or failed.
-func (w *World) Over() bool { return w.runEnded }
-
 // FaultFreeSince reports whether no fault other than overload has been active since the given time.
 func (w *World) FaultFreeSince(since time.Duration) bool { return w.faultsEndAt < since }
 
