@@ -111,9 +111,9 @@ quick: playground/node_modules/.package-lock.json
 test: programs := bin/synod
 test: parts := short-tests short-checks
 test: quiet := --silent
-test: reminder := `make test-full` adds the linters, the race detector, earlier releases and the slow tests.
+test: reminder := `make test-full` adds the linters, the race detector, the previous release and the slow tests.
 
-## test-full: like `make test`, with the linters, the race detector, earlier releases and slow tests
+## test-full: like `make test`, with the linters, the race detector, the last release and slow tests
 test-full: programs := build
 test-full: parts := tests-with-clocks tests-without-clocks static-checks
 test-full: reminder := The longest tests, including most browser tests, run only in `make soak`.
@@ -296,7 +296,7 @@ bench-page: bin/page.zip
 bench-edge: wasm/edge/build/app.wasm
 	$(built) go test -run '^$$' -bench Worker -benchtime 1x ./wasm/edge
 
-## bench-npm: measure the npm package's size, CPU time and memory, and compare it with 0.3
+## bench-npm: measure the npm package's size, CPU time and memory, and compare it with the last release
 bench-npm:
 	go test -run '^$$' -bench . -benchtime 1x -timeout 30m ./wasm/npm
 
@@ -639,7 +639,7 @@ race:
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node
 	go test -run Allocat ./native/etcd
 
-## command-tests: test the synod command, with real processes and nodes of earlier releases
+## command-tests: test the synod command, with real processes and nodes of the previous release
 command-tests:
 	go test -parallel 4 -timeout 20m ./native/synod/...
 

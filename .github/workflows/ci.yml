@@ -26,7 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The mixed-version tests build earlier releases from the history.
+          fetch-depth: 0 # The mixed-version tests build the previous release from the history.
       - uses: ./.github/actions/prepare
         with:
           part: ${{ matrix.target }}
