@@ -124,7 +124,7 @@ func TestClusterResumesFromDataDirectoriesOfAnEarlierRelease(t *testing.T) {
 }
 
 // TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes decodes each message that release 0.1 sent,
-// and checks that encoding it again gives the same bytes.
+// and checks that encoding it again gives the same bytes. The handshakes are refused.
 func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 	t.Parallel()
 	cfg := Config{Dir: "unused", Cluster: "golden", Node: 5,
@@ -132,6 +132,7 @@ func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 	own := helloOf(t, cfg, 5)
 	all, err := io.ReadAll(unzip(t, "frames.gz"))
 	require.NoError(t, err)
+	const oldForwardKind = 2 // no peer sends it any more
 	hellos, kinds := 0, map[frame.Kind]int{}
 	messages := map[paxos.Kind]int{}
 	arena := make([]paxos.Entry, DefaultLimits().Window)
@@ -139,14 +140,18 @@ func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 		n := binary.LittleEndian.Uint32(all)
 		b := all[4 : 4+n]
 		all = all[4+n:]
-		if h, err := wire.DecodeHello(b); err == nil {
+		h, err := wire.DecodeHello(b)
+		if _, old := errors.AsType[*wire.OldReleaseError](err); old {
 			require.NoError(t, own.Check(&h))
-			require.Equal(t, b, h.AppendTo(nil))
 			hellos++
 			continue
 		}
 		for b = b[12:]; len(b) > 0; { // skip the frame's header
 			size := binary.LittleEndian.Uint32(b)
+			if b[4] == oldForwardKind {
+				b = b[4+size:]
+				continue
+			}
 			f, err := frame.Decode(b[4 : 4+size])
 			require.NoError(t, err)
 			kinds[f.Kind]++
@@ -162,7 +167,7 @@ func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 		}
 	}
 	require.Equal(t, 6, hellos)
-	for _, kind := range []frame.Kind{frame.Message, frame.Forward, frame.About, frame.ReadIndex,
+	for _, kind := range []frame.Kind{frame.Message, frame.About, frame.ReadIndex,
 		frame.ReadIndexResult, frame.AskGenesis, frame.Genesis, frame.Addresses, frame.Change,
 		frame.ChangeResult} {
 		require.Positive(t, kinds[kind], "frames of kind %d", kind)

@@ -268,13 +268,6 @@ func (c *brokenCluster) misnameCluster() {
 	c.undo = func() { c.startEmpty(3); c.startHealthy() }
 }
 
-func (c *brokenCluster) wipeOlderNode() {
-	c.programs[2] = buildReleased(c.t, "0.5")
-	c.wipeNode3()
-	c.programs[2] = ""
-	c.undo = func() { c.kill(3); c.start(3) }
-}
-
 func (c *brokenCluster) wipeTwoNodes() {
 	c.extraArgs = []string{"--auto-replace", "5m"}
 	c.startHealthy()

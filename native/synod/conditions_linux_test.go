@@ -56,8 +56,6 @@ var brokenStates = map[string]struct {
 		"learner", failsVoting},
 	"new disk": {(*brokenCluster).wipeNode3,
 		"new_disk", failsVoting},
-	"new disk in 0.5": {(*brokenCluster).wipeOlderNode,
-		"new_disk older_trouble", failsVoting},
 	"two new disks": {(*brokenCluster).wipeTwoNodes,
 		"new_disk no_leader", notProbed},
 	"disk returned": {returnDisks(3),

@@ -48,12 +48,3 @@ func TestDuShowsAnAdministratorWhatFilledTheStore(t *testing.T) {
 	require.Contains(t, runLine(t, cli.ExitUnmet, at+"du --user bob:secret"), "root role")
 	require.Contains(t, runLine(t, 0, at+"du /app/beats/ --user root:secret"), "/app/beats/1\n")
 }
-
-func TestDuExplainsThatANodeIsTooOld(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	c := newProcessCluster(t)
-	c.programs[0] = buildReleased(t, "0.5")
-	c.start(1)
-	require.Contains(t, runLine(t, cli.ExitUnmet, "du --endpoint "+c.addrs[0].client), "upgrade")
-}

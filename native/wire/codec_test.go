@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
@@ -12,17 +11,7 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 	h := helloOf(3)
 	h.Incarnation, h.Level, h.Purpose = 5, 6, ForBulk
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
-	for h.Version = minHelloVersion; h.Version <= Version; h.Version++ {
-		want := h
-		if h.Version == minHelloVersion {
-			want.Incarnation, want.Level, want.Purpose = 0, 0, ForAll
-			want.Writers = [MaxWriters]Writer{}
-		}
-		got, err := DecodeHello(h.AppendTo(nil))
-		require.NoError(t, err)
-		require.Equal(t, want, got)
-	}
-	h.Version, h.Messages, h.InitialLevelBelow = Version, 1, 3
+	h.Messages, h.InitialLevelBelow = 1, 3
 	later := append(appendHelloFieldHeader(h.AppendTo(nil), 99, 3), "new"...)
 	got, err := DecodeHello(later)
 	require.NoError(t, err, "a field of a later version is passed over")
@@ -39,8 +28,7 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 func FuzzHelloIsRefusedOrRoundTrips(f *testing.F) {
 	h := helloOf(3)
 	f.Add(h.AppendTo(nil))
-	h.Version = Version
-	f.Add(h.AppendTo(nil))
+	f.Add(oldHandshake(h))
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
 	f.Add(h.AppendTo(nil))
 	h.locations = strings.Repeat("x", 2*locationBytes)
@@ -51,9 +39,6 @@ func FuzzHelloIsRefusedOrRoundTrips(f *testing.F) {
 		h, err := DecodeHello(b)
 		if err != nil {
 			return
-		}
-		if h.Version == minHelloVersion && !bytes.Equal(h.AppendTo(nil), b) {
-			t.Fatalf("%x reads as %+v", b, h)
 		}
 		if again, err := DecodeHello(h.AppendTo(nil)); err != nil || again != h {
 			t.Fatalf("%x reads as %+v, and then as %+v: %v", b, h, again, err)
@@ -66,8 +51,8 @@ func FuzzFrameIsRefusedOrRoundTrips(f *testing.F) {
 	q.startAcceptingMessages(Urgent)
 	q.startAcceptingMessages(Bulk)
 	q.add(Bulk, []byte("one"))
-	q.add(Urgent, []byte("two"))
-	frame, _ := q.takeFrame(nil, 1000, ForAll)
+	q.add(Bulk, []byte("two"))
+	frame, _ := q.takeFrame(nil, 1000, Bulk)
 	f.Add(frame)
 	f.Add(frame[frameHeaderBytes:])
 	f.Add([]byte{3, 0, 0, 0, 'a', 'b'})
@@ -129,8 +114,7 @@ func TestQueueingAndFramingAllocateNothing(t *testing.T) {
 		for range 64 {
 			q.add(Bulk, msg)
 		}
-		q.add(Urgent, msg)
-		frame, _ = q.takeFrame(frame, DefaultFrameBytes, ForAll)
+		frame, _ = q.takeFrame(frame, DefaultFrameBytes, Bulk)
 		if _, err := checkFrame(frame); err != nil {
 			t.Fatal(err)
 		}

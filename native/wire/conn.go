@@ -49,8 +49,7 @@ const (
 	CodeTooBig   Code = 1009 // a message exceeds the read limit
 	CodeTryLater Code = 1013 // there are too many connections, or the other end is too slow
 	// CodeDuplicate tells the other end that another process with the same disk is already
-	// connected and alive. It is in the range that RFC 6455 leaves to applications, and is only
-	// sent to peers with handshake version 3 or later.
+	// connected and alive. It is in the range that RFC 6455 leaves to applications.
 	CodeDuplicate Code = 4001
 )
 

@@ -21,8 +21,7 @@
 //
 // A node keeps two connections to each peer, and redials each separately. The first carries
 // heartbeats and elections. The second carries data, where a large message may occupy a slow link
-// for a long time. A peer counts as up when the first connection is up. A peer with handshake
-// version 2 uses a single connection for everything.
+// for a long time. A peer counts as up when the first connection is up.
 //
 // The dialer sends its Hello first. The acceptor checks it and replies with its own Hello, which
 // the dialer checks in turn. Either end refuses by closing the connection with a reason, which then
@@ -67,18 +66,16 @@
 // To tell processes apart, each generates a random incarnation number when it starts. When a
 // different incarnation connects, the existing one is pinged. If it answers within a second, the
 // new process is refused, closes all its connections, and makes no more until it is restarted. If
-// there is no answer, the new process is accepted as the restarted node. Peers with handshake
-// version 2 send no incarnation. A second connection from such a peer is refused while the first
-// still answers, but the refused process stays connected to other nodes.
+// there is no answer, the new process is accepted as the restarted node.
 //
 // # Formats
 //
-// The dialer offers its handshake versions as WebSocket subprotocols (synod.3), and the acceptor
-// chooses one. If it chooses none, both use version 2. Integers are little-endian.
+// Both ends name the handshake's version as the WebSocket subprotocol (synod.3). Integers are
+// little-endian.
 //
 //	offset  bytes  hello
 //	0       4      "SYNH"
-//	4       2      protocol version
+//	4       2      protocol version, 3
 //	6       2      life: the generation number of the node's disk
 //	8       1      node number
 //	9       1      length n of the cluster name
@@ -90,14 +87,14 @@
 //	40      32     cluster ID; zero until the cluster is bootstrapped
 //	72      n      cluster name
 //	72+n    a      the node's advertised address, host:port
-//	72+n+a  …      since version 3, fields: key (2), length (2), value
+//	72+n+a  …      fields: key (2), length (2), value
 //
 // Fields with an unknown key are skipped. The known fields are:
 //
 //	key  bytes    value
 //	1    8        incarnation
 //	2    2        feature level that the node supports
-//	3    1        purpose: 0 for both lanes, 1 for the urgent lane, 2 for the bulk lane
+//	3    1        purpose: 1 for the urgent lane, 2 for the bulk lane
 //	4    16 each  up to 16 processes that wrote the disk's log: incarnation (8), and the
 //	              record after which the process started writing (8)
 //	5    1        revision of the message format that the node understands
@@ -118,10 +115,9 @@
 //
 // Each peer has two fixed-size queues, called lanes. The small, urgent lane is for heartbeats and
 // elections, which must not wait for data (`synod run B-54`). The large, bulk lane is for
-// everything else. All messages that are waiting for a connection go into one frame, urgent ones
-// first, up to a size limit. A full lane drops its oldest message. Nothing is queued while the peer
-// is down, because the peer will request whatever it missed, and stale messages would only delay
-// newer ones.
+// everything else. All messages that are waiting in a lane go into one frame, up to a size
+// limit. A full lane drops its oldest message. Nothing is queued while the peer is down, because
+// the peer will request whatever it missed, and stale messages would only delay newer ones.
 //
 // The kernel's send buffer is kept small, so that messages wait in the lanes, where an urgent
 // message can still overtake them. [Backlog] reports how many bytes are waiting and how fast they

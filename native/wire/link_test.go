@@ -2,6 +2,9 @@ package wire
 
 import (
 	"bytes"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,30 +67,44 @@ func TestDialerRedialsOnlyTheBrokenConnectionToAPeer(t *testing.T) {
 	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 }
 
-func TestVersion2PeersAreServedWithProtocolVersion2(t *testing.T) {
-	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
-	a.subprotocols = nil
-	connect(t, a, 1, b)
-	connect(t, b, 0, a)
-	for i, n := range []*node{a, b} {
-		s := n.Status()[0]
-		require.Equal(t, uint16(minHelloVersion), s.Hello.Version)
-		require.True(t, s.Data)
-		require.NoError(t, n.Send(uint8(1-i), Bulk, []byte("data")))
-		require.NoError(t, n.Send(uint8(1-i), Urgent, []byte("beat")))
+// oldHandshake encodes a Hello in version 2, which has no optional fields.
+func oldHandshake(h Hello) []byte {
+	b := h.AppendTo(nil)[:helloFixedBytes+len(h.Cluster)+len(h.Address)]
+	b[len(helloMagic)] = oldHelloVersion
+	return b
+}
+
+func TestOldHandshakeIsRefusedWithTheUpgradeStep(t *testing.T) {
+	b := newNode(t, 1, nil)
+	refusal := closeReason(t, dialRaw(t, b, oldHandshake(helloOf(15))))
+	require.Equal(t, CodeRefused, refusal.Code)
+	require.Equal(t, (&OldReleaseError{15}).Error(), refusal.Reason)
+	require.Regexp(t, `WARN.*node 15 .*stop all nodes.*0\.12 first`, b.log.String())
+	require.Empty(t, b.gotHellos())
+}
+
+func TestDialToANodeWithTheOldHandshakeNamesTheUpgradeStep(t *testing.T) {
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c, err := Accept(w, r, AcceptOptions{}); err == nil {
+			_, _, _ = c.Read(nil)
+			c.Close(CodeRefused, "protocol version 3")
+		}
+	}))
+	t.Cleanup(old.Close)
+	a := newNode(t, 0, nil)
+	require.NoError(t, a.Connect(1, "ws"+strings.TrimPrefix(old.URL, "http")))
+	waitUntil(t, "refusal", func() bool { return a.Status()[0].Refused })
+	require.Contains(t, a.downReason(1), (&OldReleaseError{1}).Error())
+}
+
+func TestQuestionForTheClusterIDIsAnsweredInBothEncodings(t *testing.T) {
+	b := newNode(t, 1, nil)
+	question := Hello{Cluster: "test", ClusterID: questionClusterID}
+	for _, encoded := range [][]byte{question.AppendTo(nil), oldHandshake(question)} {
+		answer := parseOtherCluster(closeReason(t, dialRaw(t, b, encoded)).Reason)
+		require.NotNil(t, answer)
+		require.Equal(t, [8]byte{7}, answer.expected)
 	}
-	for _, n := range []*node{a, b} {
-		waitUntil(t, "messages", func() bool { return len(n.received()) == 2 })
-		require.Equal(t, uint64(1), n.Stats().Accepted)
-	}
-	a.Close()
-	again := newNode(t, 0, nil)
-	require.NoError(t, b.Offer(0, again.url()))
-	waitUntil(t, "two connections to the node after its upgrade", func() bool {
-		return b.Status()[0].Hello.Version == Version && b.Status()[0].Data
-	})
-	require.NoError(t, b.Send(0, Bulk, []byte("more")))
-	waitUntil(t, "message", func() bool { return len(again.received()) == 1 })
 }
 
 func TestThroughputEstimateCountsOnlyTimeSpentWriting(t *testing.T) {

@@ -54,7 +54,7 @@ func TestRestartedPeerIsNotMistakenForADuplicateProcess(t *testing.T) {
 	requireFasterThan(t, 2*duplicateNodePingTimeout, func() time.Duration {
 		b := newNode(t, 1, nil)
 		h := helloOf(0)
-		h.Version, h.Incarnation = Version, 1
+		h.Incarnation = 1
 		dead, err := dial(context.Background(), b.url(), DialOptions{}, subprotocols)
 		require.NoError(t, err)
 		defer dead.Cut()
@@ -70,22 +70,6 @@ func TestRestartedPeerIsNotMistakenForADuplicateProcess(t *testing.T) {
 		require.NotContains(t, b.log.String(), "refused")
 		return took
 	})
-}
-
-func TestDuplicateProcessOnProtocol2IsRefusedWhileTheFirstIsConnected(t *testing.T) {
-	b := newNode(t, 1, nil)
-	first, second := newNode(t, 0, nil), newNode(t, 0, nil)
-	first.subprotocols, second.subprotocols = nil, nil
-	connect(t, first, 1, b)
-	connect(t, b, 0, first)
-	require.NoError(t, second.Connect(1, b.url()))
-	waitUntil(t, "refusal", func() bool {
-		return strings.Contains(second.downReason(1), "another process")
-	})
-	require.Contains(t, second.downReason(1), "refused by node 1")
-	require.True(t, first.isUp(1))
-	first.Close()
-	waitUntil(t, "admission", func() bool { return second.isUp(1) })
 }
 
 func TestPeerWithThePreferredDiskWinsANodeIDConflict(t *testing.T) {

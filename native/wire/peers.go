@@ -130,8 +130,6 @@ type Peers struct {
 	counters      connCounters
 	names         lookup.Names
 	byNodeID      [256]atomic.Pointer[peer] // indexed by node number, so that Send needs no lock
-	// subprotocols is normally the package's list. Tests replace it to imitate an older node.
-	subprotocols []string
 
 	mu           sync.Mutex
 	closing      bool
@@ -170,7 +168,6 @@ func NewPeers(cfg Config) (*Peers, error) {
 		nodeIDOwners:   map[uint8]processUsingNodeID{},
 		refusalReasons: map[uint8]string{},
 		locations:      map[uint8]location{},
-		subprotocols:   subprotocols,
 		replacedConns:  map[*Conn]inboundConnKey{},
 	}
 	t.maxFrameBytes = max(cfg.FrameBytes, frameHeaderBytes+lengthPrefixBytes+cfg.MaxMessageBytes)

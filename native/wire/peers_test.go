@@ -213,14 +213,12 @@ func TestThreeNodesExchangeMessages(t *testing.T) {
 	}
 	waitUntil(t, "a ping", func() bool { return nodes[0].Status()[0].RTT > 0 })
 	want := helloOf(1)
-	want.Version, want.Purpose = Version, ForUrgent
+	want.Purpose = ForUrgent
 	require.Equal(t, want, nodes[0].Status()[0].Hello)
 }
 
-// B-54: heartbeats never wait for data.
-func TestSingleConnectionBatchesMessagesUrgentFirst(t *testing.T) {
+func TestWaitingMessagesShareOneFrame(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
-	a.subprotocols = nil // imitate a node with handshake version 2
 	connect(t, a, 1, b)
 	q := a.byNodeID[1].Load().queue
 	q.mu.Lock() // block the sender while the messages are queued
@@ -229,16 +227,14 @@ func TestSingleConnectionBatchesMessagesUrgentFirst(t *testing.T) {
 		q.lanes[Bulk].pushEvictingOldest(fmt.Appendf(nil, "bulk %d", i))
 		want = append(want, fmt.Sprintf("0/1 bulk %d", i))
 	}
-	q.lanes[Urgent].pushEvictingOldest([]byte("beat"))
-	want = append([]string{"0/1 beat"}, want...)
 	q.mu.Unlock()
 	require.NoError(t, a.Send(1, Bulk, []byte("bulk 100")))
 	want = append(want, "0/1 bulk 100")
 	waitUntil(t, "messages", func() bool { return len(b.received()) == len(want) })
 	require.Equal(t, want, b.received())
 	require.Equal(t, uint64(1), a.Status()[0].Stats.Frames)
-	require.Equal(t, uint64(102), a.Status()[0].Stats.Messages)
-	waitUntil(t, "count", func() bool { return b.Stats().Frames == 1 && b.Stats().Messages == 102 })
+	require.Equal(t, uint64(101), a.Status()[0].Stats.Messages)
+	waitUntil(t, "count", func() bool { return b.Stats().Frames == 1 && b.Stats().Messages == 101 })
 }
 
 func TestHandshakeMismatchIsReportedOnBothSides(t *testing.T) {
@@ -474,9 +470,6 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	a := newNode(t, 0, func(_ *Hello, c *Config) {
 		c.MaxMessageBytes, c.BulkBytes = 32<<10, 64<<10
 	})
-	// Use a single connection, as version 2 does, so that the order of arrival shows which message
-	// was sent first.
-	a.subprotocols = nil
 	b := newNode(t, 1, func(_ *Hello, c *Config) { c.MaxMessageBytes = 32 << 10 })
 	hold := make(chan struct{})
 	b.receiveGate = hold
@@ -488,39 +481,20 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 		require.Less(t, sent, 200000)
 		require.NoError(t, a.Send(1, Bulk, msg(sent)))
 	}
-	q := a.byNodeID[1].Load().queue
-	q.mu.Lock() // block the sender, so that the heartbeat is added when the data queue is full
-	for range 100 {
-		q.stats.LostFull += uint64(q.lanes[Bulk].pushEvictingOldest(msg(sent)))
-		sent++
-	}
-	q.lanes[Urgent].pushEvictingOldest([]byte("beat"))
-	q.mu.Unlock()
-	require.NoError(t, a.Send(1, Bulk, msg(sent)))
-	sent++
 	b.mu.Lock()
 	b.receiveGate = nil
 	b.mu.Unlock()
 	close(hold)
 	waitUntil(t, "all that was kept", func() bool {
-		return uint64(len(b.received()))+lost() == uint64(sent)+1
+		return uint64(len(b.received()))+lost() == uint64(sent)
 	})
 	got := b.received()
 	last := ""
 	for _, m := range got {
-		if m != "0/1 beat" {
-			require.Greater(t, m, last, "order holds")
-			last = m
-		}
+		require.Greater(t, m, last, "order holds")
+		last = m
 	}
 	require.Contains(t, last, fmt.Sprintf("%08d ", sent-1), "the newest is kept")
-	overtaken := 0
-	for i, m := range got {
-		if m == "0/1 beat" {
-			overtaken = len(got) - 1 - i
-		}
-	}
-	require.GreaterOrEqual(t, overtaken, 30, "the beat overtook what waited")
 }
 
 func TestSendRefusesUnknownPeersAndEmptyOrOversizedMessages(t *testing.T) {

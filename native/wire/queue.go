@@ -152,18 +152,11 @@ func (q *sendQueue) recordFrameStats(frame []byte, messages int) {
 	q.stats.Bytes += uint64(len(frame))
 }
 
-// takeFrame builds one frame from the queued messages that a connection of the given purpose may
-// carry, urgent messages first. count is 0 if no message is waiting.
-func (q *sendQueue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, count int) {
+// takeFrame builds one frame from the messages in a lane. count is 0 if no message is waiting.
+func (q *sendQueue) takeFrame(b []byte, limit int, l Lane) (frame []byte, count int) {
 	b = beginFrame(b)
 	q.mu.Lock()
-	for i := range q.lanes {
-		if of.carriesLane(Lane(i)) {
-			var n int
-			b, n = q.lanes[i].drainIntoFrame(b, limit)
-			count += n
-		}
-	}
+	b, count = q.lanes[l].drainIntoFrame(b, limit)
 	if count > 0 {
 		q.recordFrameStats(b, count)
 	}
@@ -172,17 +165,6 @@ func (q *sendQueue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, co
 		finishFrame(b, count)
 	}
 	return b, count
-}
-
-// writerWakeupChannels returns one channel for each send queue, which signals that messages are
-// waiting. The channel is nil if a connection of the given purpose does not serve that queue.
-func (q *sendQueue) writerWakeupChannels(of Purpose) (wakes [sendLaneCount]chan struct{}) {
-	for i := range q.lanes {
-		if of.carriesLane(Lane(i)) {
-			wakes[i] = q.lanes[i].wake
-		}
-	}
-	return wakes
 }
 
 // startAcceptingMessages makes the send queue l accept messages. Messages that are already queued

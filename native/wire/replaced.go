@@ -8,15 +8,18 @@ import "errors"
 
 var errReplaced = errors.New("wire: a newer connection has replaced this one")
 
+// allPurposes stands for all connections of a node.
+const allPurposes Purpose = 0
+
 // markReplaced stops c from beginning another delivery. Its successors are the node's inbound
-// connections with the given purpose, or all of the node's connections if that is ForAll. The
+// connections with the given purpose, or all of the node's connections with allPurposes. The
 // caller must hold ps.mu, and close c.
 func (ps *Peers) markReplaced(c *Conn, node uint8, successors Purpose) {
 	c.replaced.Store(true)
 	_, open := ps.conns[c]
 	_, marked := ps.replacedConns[c]
 	// A second call may add successors, but must not take any away.
-	if open && (!marked || successors == ForAll) {
+	if open && (!marked || successors == allPurposes) {
 		ps.replacedConns[c] = inboundConnKey{node, successors}
 	}
 }
@@ -28,7 +31,7 @@ func (ps *Peers) predecessors(h *Hello, dialed bool) (all []*Conn) {
 	defer ps.mu.Unlock()
 	for c, successors := range ps.replacedConns {
 		sameLink := !dialed && successors.purpose == h.Purpose
-		if successors.node == h.Node && (sameLink || successors.purpose == ForAll) {
+		if successors.node == h.Node && (sameLink || successors.purpose == allPurposes) {
 			all = append(all, c)
 		}
 	}

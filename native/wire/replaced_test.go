@@ -16,7 +16,7 @@ type heldNode struct {
 
 func processHello(purpose Purpose) Hello {
 	h := helloOf(0)
-	h.Version, h.Incarnation, h.Purpose = Version, 1, purpose
+	h.Incarnation, h.Purpose = 1, purpose
 	return h
 }
 

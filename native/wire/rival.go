@@ -63,7 +63,6 @@ func (ps *Peers) onRefused(c *Conn, node uint8, mine *Hello, reason string) erro
 		}
 		copy(peer.ClusterID[:], e.expected[:])
 		ps.reportIfRival(&peer, e)
-		reason = e.Error() // releases up to 0.5 send a text that does not fit
 	}
 	return &refusedError{refusedBy: fmt.Sprintf("node %d", node), reason: reason}
 }

@@ -7,9 +7,9 @@ import (
 
 // frameWriter sends a peer's queued messages over one connection.
 type frameWriter struct {
-	peer        *peer
-	conn        *Conn
-	connPurpose Purpose
+	peer *peer
+	conn *Conn
+	lane Lane
 
 	mu    sync.Mutex // held from building a frame until it is written, to keep frames in order
 	frame []byte
@@ -18,21 +18,17 @@ type frameWriter struct {
 // run sends messages whenever some are queued, until the connection ends.
 func (w *frameWriter) run() error {
 	p := w.peer
-	if w.connPurpose.carriesLane(Bulk) {
+	if w.lane == Bulk {
 		w.conn.coalescer.setThroughputMeter(&p.throughput)
 		defer p.throughput.reset()
-	}
-	if w.connPurpose == ForBulk {
 		p.dataWriter.Store(w)
 		defer p.dataWriter.Store(nil)
 	}
-	wakes := p.queue.writerWakeupChannels(w.connPurpose)
 	for {
 		select {
 		case <-w.conn.ctx.Done():
 			return nil
-		case <-wakes[Urgent]:
-		case <-wakes[Bulk]:
+		case <-p.queue.lanes[w.lane].wake:
 		}
 		if err := w.sendAll(); err != nil {
 			return fmt.Errorf("wire: sending: %w", err)
@@ -47,7 +43,7 @@ func (w *frameWriter) sendAll() error {
 	err := wrapCloseError(w.conn.coalescer.flush())
 	for count := 0; err == nil; err = w.send() {
 		limit := w.peer.manager.cfg.FrameBytes
-		w.frame, count = w.peer.queue.takeFrame(w.frame, limit, w.connPurpose)
+		w.frame, count = w.peer.queue.takeFrame(w.frame, limit, w.lane)
 		if count == 0 {
 			break
 		}
@@ -58,7 +54,7 @@ func (w *frameWriter) sendAll() error {
 // send writes the frame. Until the write returns, the frame's bytes count toward the peer's
 // backlog.
 func (w *frameWriter) send() error {
-	if w.connPurpose.carriesLane(Bulk) {
+	if w.lane == Bulk {
 		w.peer.sendingBytes.Store(int64(len(w.frame)))
 		defer w.peer.sendingBytes.Store(0)
 	}

@@ -76,10 +76,10 @@ func TestCatchUpBufferRetriesDeliveryOnlyAfterProgressOrADuplicate(t *testing.T)
 	require.EqualValues(t, 96, f.Replica.Prefix())
 }
 
-func TestCatchUpFetchesOnlyFromTheFirstPeerThatSupportsStreaming(t *testing.T) {
+func TestCatchUpFetchesOnlyFromTheFirstConnectedPeer(t *testing.T) {
 	f := newFixture(t)
 	b := f.newCatchUpBuffer()
-	f.connect(2, diskOf(2), 0)
+	f.network.peers[2].Up = false
 	_, ok := b.makeStartupFetchRequest(2)
 	require.False(t, ok)
 	m, ok := b.makeStartupFetchRequest(3)

@@ -117,7 +117,7 @@ func TestRemovedMemberIsNotifiedAndGetsNoEntriesUntilItHasANewDisk(t *testing.T)
 	require.Equal(t, frame.Removed, f.network.sent[4][0].Kind)
 	require.Empty(t, f.network.sent[3])
 
-	f.connect(4, paxos.DiskID{44}, frame.Revision)
+	f.connect(4, paxos.DiskID{44})
 	k.updateClusterExclusions()
 	require.Equal(t, entries, k.chosenEntriesAllowedFor(4, 1, entries),
 		"a new disk is not excluded")

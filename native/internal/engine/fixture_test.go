@@ -51,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 	f.peers = peer.NewPeers(f.Context, diskOf(1))
 	f.peers.SetNetwork(f.network)
 	for id := paxos.NodeID(2); id <= 4; id++ {
-		f.connect(id, diskOf(id), frame.Revision)
+		f.connect(id, diskOf(id))
 	}
 	return f
 }
@@ -66,8 +66,8 @@ func (f *fixture) genesis(voters ...paxos.NodeID) *paxos.Genesis {
 	return &g
 }
 
-func (f *fixture) connect(id paxos.NodeID, disk paxos.DiskID, revision uint8) {
-	h := wire.Hello{Node: uint8(id), Disk: disk, Messages: revision, Level: 1}
+func (f *fixture) connect(id paxos.NodeID, disk paxos.DiskID) {
+	h := wire.Hello{Node: uint8(id), Disk: disk, Messages: frame.Revision, Level: 1}
 	f.network.peers[id] = wire.PeerStatus{Node: h.Node, Up: true, Hello: h}
 	f.peers.NoteHello(&h)
 }

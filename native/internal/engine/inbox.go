@@ -42,7 +42,7 @@ type inbox struct {
 	onWake func()
 }
 
-// peerProcess identifies a peer's process. The oldest handshake version has only the disk.
+// peerProcess identifies a peer's process.
 type peerProcess struct {
 	disk        paxos.DiskID
 	incarnation uint64

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/frame"
+	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
@@ -63,34 +64,20 @@ func TestRepeatedLowDiskSpaceReportIsNotTreatedAsAChange(t *testing.T) {
 	require.Zero(t, d.lowPeers)
 }
 
-func TestLowDiskSpaceReportIsForgottenWhenThePeerIsDowngraded(t *testing.T) {
+func TestReportCarriesTheFlagsAndTheBudget(t *testing.T) {
 	f := newFixture(t)
-	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{low: true})
-	d.onPeerReport(2, reportWith(frame.LacksSpace))
-	f.connect(2, diskOf(2), 0)
+	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{low: true, budget: 1000})
 	d.broadcastSpaceStatus(f.network.Status(), frame.WantsNote)
-	require.Zero(t, d.lowPeers, "an older release would never withdraw the report")
-	require.Empty(t, f.network.sent[2])
 	require.Equal(t, frame.LacksSpace|frame.WantsNote, f.network.sent[3][0].Flags)
-}
-
-func TestBudgetIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
-	f := newFixture(t)
-	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{budget: 1000})
-	f.connect(2, diskOf(2), 3)
-	d.broadcastSpaceStatus(f.network.Status(), 0)
-	require.Equal(t, frame.Health, f.network.sent[2][0].Kind)
 	require.EqualValues(t, 1000, f.network.sent[3][0].Budget)
 }
 
-func TestBudgetEndsWithAPlainReportOrADowngrade(t *testing.T) {
+func TestBudgetEndsWithAPlainReport(t *testing.T) {
 	f := newFixture(t)
 	d := newLowSpaceTracker(f.Context, f.peers, new(fakeSpace))
 	limited := &frame.Frame{Kind: frame.HealthAndBudget, Flags: frame.RefusesWrites, Budget: 1}
 	d.onPeerReport(2, limited)
-	d.onPeerReport(3, limited)
 	d.onPeerReport(2, reportWith(0))
-	f.connect(3, diskOf(3), 0)
 	d.broadcastSpaceStatus(f.network.Status(), 0)
 	require.Zero(t, d.limitedPeers|d.refusingPeers)
 }
@@ -105,19 +92,22 @@ func TestFollowerWithAnOldLargeStateRefusesNothingForItsPeers(t *testing.T) {
 	require.False(t, space.refusing)
 }
 
-func TestLeaderRefusesNoWriteThatAnOlderVoterWouldKeepForwarding(t *testing.T) {
-	f, space := newFixture(t), &fakeSpace{low: true, used: 2000}
+func TestLeaderHeedsThePeersBudgetBesideAWitness(t *testing.T) {
+	f, space := newFixture(t), &fakeSpace{low: true, used: 500}
 	f.becomeLeader(t)
-	d := newLowSpaceTracker(f.Context, f.peers, space)
+
+	// Voter 3 is alive but has sent no handshake, like a witness.
+	peers := peer.NewPeers(f.Context, diskOf(1))
+	peers.SetNetwork(f.network)
+	peers.NoteHello(&f.network.peers[2].Hello)
+	d := newLowSpaceTracker(f.Context, peers, space)
+	d.liveVoters = 1<<1 | 1<<2 | 1<<3
+
 	d.onPeerReport(2, &frame.Frame{Kind: frame.HealthAndBudget, Budget: 1000})
-	d.broadcastSpaceStatus(f.network.Status(), 0)
-	require.True(t, space.refusing)
+	d.updateWriteRefusal()
+	require.False(t, space.refusing)
 
-	f.connect(3, diskOf(3), 3)
-	d.broadcastSpaceStatus(f.network.Status(), 0)
-	require.False(t, space.refusing, "node 3 knows of only one voter without space")
-
-	d.onPeerReport(2, &frame.Frame{Kind: frame.HealthAndBudget, Flags: frame.LacksSpace})
+	space.used = 2000
 	d.updateWriteRefusal()
 	require.True(t, space.refusing)
 }

@@ -28,8 +28,7 @@ type Report struct {
 	Node       paxos.NodeID `json:"node"`
 	Conditions Set          `json:"conditions,omitempty"`
 	Links      Links        `json:"links"`
-	// SlowLinks are not among the conditions, because the command of release 0.8 counts a node as
-	// failed if it reports an unknown one. Peers do not relay them.
+	// SlowLinks become conditions in the assessment. Peers do not relay them.
 	SlowLinks []SlowLink `json:"slow_links,omitempty"`
 }
 

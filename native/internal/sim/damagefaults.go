@@ -187,7 +187,7 @@ func (w *World) pickDiskLossVictim() *Process {
 
 func (w *World) loseDisk(_ *Process, down time.Duration) {
 	if p := w.pickDiskLossVictim(); p != nil {
-		hello := p.network.localHello()
+		hello := p.network.cfg.Hello()
 		w.crash(p, down)
 		w.replaceDisk(p.machine)
 		if w.Plan.AutoReplace > 0 && w.Chance(3) {

@@ -40,7 +40,7 @@ func (t *simTransport) dial(c *outboundPeer) {
 	h := &handshake{
 		peer:        c,
 		refreshes:   t.refreshes + other.network.refreshes,
-		peerSession: &peerSession{dialer: t, listener: other.network, localHello: t.localHello()},
+		peerSession: &peerSession{dialer: t, listener: other.network, localHello: t.cfg.Hello()},
 	}
 	w.After(w.messageDelay(from, c.id)+w.handshakeDelay(), func() {
 		answered, refusal := h.accept()
@@ -63,7 +63,7 @@ func (h *handshake) accept() (answered bool, refusal error) {
 	if h.broken() || l.process.paused || l.process.dead {
 		return false, nil
 	}
-	h.remoteHello = l.localHello()
+	h.remoteHello = l.cfg.Hello()
 	if err := l.admitPeer(&h.remoteHello, &h.localHello); err != nil {
 		return true, err
 	}

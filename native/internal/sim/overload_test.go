@@ -151,15 +151,6 @@ func TestOverloadControlAdmitsSlowWritesWithALongDeadline(t *testing.T) {
 	})
 }
 
-func TestOverloadDoesNotReduceThroughputIfTheLeaderRunsAnOlderRelease(t *testing.T) {
-	b := slowApply
-	b.impose = func(p *Plan) {
-		slowApply.impose(p)
-		p.Older = true
-	}
-	checkOverload(t, b, 2, []paxos.NodeID{2, 3}, time.Second)
-}
-
 func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 	const timeout = 2 * time.Second
 	trickle := func(l *loadTest, at []paxos.NodeID) {

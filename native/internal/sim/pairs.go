@@ -22,7 +22,6 @@ type Layout struct {
 	RoundTrip time.Duration
 	DiskTime  time.Duration  // see Plan.DiskTime
 	Clients   []paxos.NodeID // each of these nodes has four readers and four writers
-	Unpaired  bool           // no node announces support for pairs
 }
 
 // MeasureLatencies runs clients against a healthy cluster, and measures them in virtual time.
@@ -33,7 +32,6 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 	w.Plan.ScrubPause = 0
 	w.Plan.LinkTime = 20 * time.Microsecond
 	w.Plan.DiskTime = cmp.Or(l.DiskTime, w.Plan.DiskTime)
-	w.Plan.unpaired = l.Unpaired
 	w.Plan.noSchedulerJitter = true
 
 	r = w.runScript(newWriter(w), func(s *scriptRunner) {

@@ -85,7 +85,7 @@ func (w *World) replaceDiskUnderFault() {
 	}
 
 	wait := max(w.Plan.AutoReplace, w.Plan.probation())
-	m, hello, lasts := p.machine, p.network.localHello(), w.Between(0, 2*wait)
+	m, hello, lasts := p.machine, p.network.cfg.Hello(), w.Between(0, 2*wait)
 	w.crash(p, 0)
 	old := m.currentDisk()
 	w.replaceDisk(m)

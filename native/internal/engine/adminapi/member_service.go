@@ -52,7 +52,7 @@ type MemberAnswer struct {
 	Accept  int          `json:"accept"`
 	Leader  uint8        `json:"leader,omitempty"`
 	Members []MemberLine `json:"members"`
-	Self    *NodeState   `json:"self,omitempty"` // older versions have none
+	Self    *NodeState   `json:"self,omitempty"`
 }
 
 // NodeState is a node's report of its own state.
@@ -69,26 +69,25 @@ type NodeState struct {
 	Quota     int64    `json:"quota"` // the limit for QuotaUsed; negative if there is none
 	Alarms    []string `json:"alarms,omitempty"`
 	Troubles  []string `json:"troubles,omitempty"`
-	// QuotaUsed is Bytes plus the store's overhead. Releases up to 0.4 do not report it.
+	// QuotaUsed is Bytes plus the store's overhead.
 	QuotaUsed int64 `json:"quota_used,omitempty"`
 	// Overload describes the requests that the node has refused recently, if any.
 	Overload base.Overload `json:"overload,omitzero"`
 	// NoStore is true if the node runs a user's state machine (package rsm) instead of the
 	// key-value store, and so has no revision or keys.
 	NoStore bool `json:"no_store,omitempty"`
-	// ElectionMS is the election timeout. Releases up to 0.3 do not report it.
+	// ElectionMS is the election timeout.
 	ElectionMS int64 `json:"election_ms,omitempty"`
-	// Level is the store's feature level, and MaxLevel the highest that the node supports. Releases
-	// up to 0.3 and nodes without a store report neither.
+	// Level is the store's feature level, and MaxLevel the highest that the node supports. Nodes
+	// without a store report neither.
 	Level    uint16 `json:"level,omitempty"`
 	MaxLevel uint16 `json:"max_level,omitempty"`
 	// Cluster is the cluster's ID, Health the node's own report, and PeerHealth the latest reports
-	// of its peers. Releases up to 0.5 have none of these.
-	Cluster    string          `json:"cluster,omitempty"`
-	Health     *health.Report  `json:"health,omitempty"`
-	PeerHealth []health.Report `json:"peer_health,omitempty"`
-	// Releases up to 0.6 have none of the remaining fields.
-	ClusterName string `json:"cluster_name,omitempty"`
+	// of its peers.
+	Cluster     string          `json:"cluster,omitempty"`
+	Health      *health.Report  `json:"health,omitempty"`
+	PeerHealth  []health.Report `json:"peer_health,omitempty"`
+	ClusterName string          `json:"cluster_name,omitempty"`
 	// HistorySeconds is a lower bound for the age of the oldest revision that can be read.
 	HistorySeconds int64 `json:"history_seconds,omitempty"`
 	// TLS is nil if the node has no certificate for its clients.
@@ -96,8 +95,7 @@ type NodeState struct {
 	// NoRootLogin is true if authentication is off, and enabling it would leave no way to log in
 	// to this node with the role root.
 	NoRootLogin bool `json:"no_root_login,omitempty"`
-	// MissingRecord is the path of the folder's record, if that should exist but does not. It is
-	// not among the conditions, because releases up to 0.7 count an unknown one as a failure.
+	// MissingRecord is the path of the folder's record, if that should exist but does not.
 	MissingRecord string `json:"missing_record,omitempty"`
 }
 

@@ -19,7 +19,7 @@ func sampleFrames() [][]byte {
 	t := Tag{1, 2, 3}
 	return [][]byte{
 		AppendMessage(nil, t, 9, &m),
-		AppendForward(nil, t, m.Ballot, ID{5, 6}, []byte("command")),
+		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
 		AppendForwardResult(nil, t, ID{5, 6}, Lost),
 		AppendAbout(nil, t, []string{"127.0.0.1:2381", "http://127.0.0.1:2379"}),
 		AppendReadIndex(nil, t, ID{5, 6}),
@@ -36,9 +36,7 @@ func sampleFrames() [][]byte {
 		AppendAddress(BeginAddresses(nil, t), 3, "127.0.0.1:2380"),
 		AppendAboutAbsent(nil, t, 3, []string{"127.0.0.1:2381", "http://127.0.0.1:2379"}),
 		AppendStateReport(nil, t, &sampleState),
-		AppendCondition(nil, t, LacksSpace|WantsNote),
 		AppendNote(nil, t, []byte("note")),
-		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
 		AppendCandidacy(nil, t, Fitness{Priority: 9, Willing: true, Appointee: 3, Reaches: 12}),
 		AppendVouchedRead(nil, t, ID{5, 6}, 7),
 		AppendHealth(nil, t, LacksSpace, &HealthReport{UnixMilli: 1 << 40,
@@ -145,8 +143,6 @@ func FuzzFrameDecodingNeverPanics(f *testing.F) {
 		}
 		var again []byte
 		switch got.Kind {
-		case Forward:
-			again = AppendForward(nil, got.Tag, got.Ballot, got.ID, got.Body)
 		case TimedForward:
 			again = AppendTimedForward(nil, got.Tag, got.TimeLeft, got.Ballot, got.ID, got.Body)
 		case Health:
@@ -154,8 +150,6 @@ func FuzzFrameDecodingNeverPanics(f *testing.F) {
 		case HealthAndBudget:
 			again = AppendHealthAndBudget(nil, got.Tag, got.Budget, got.Flags,
 				new(DecodeHealth(got.Body)))
-		case Condition:
-			again = AppendCondition(nil, got.Tag, got.Flags)
 		case Candidacy:
 			again = AppendCandidacy(nil, got.Tag, got.Fitness)
 		case Note:

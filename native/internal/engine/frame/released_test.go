@@ -15,7 +15,7 @@ import (
 // releasedFrames holds the frames of pinnedFrames as a release encoded them, one on each line.
 const releasedFrames = "testdata/%s-frames.txt"
 
-// pinnedFrames returns a frame of each kind, and a Voted message, which is new in revision 2.
+// pinnedFrames returns a frame of each kind, and a Voted message.
 func pinnedFrames() (encoded []string) {
 	vote := paxos.Message{Kind: paxos.Voted, From: 1, To: 2, Life: 1,
 		Ballot: paxos.NewBallot(3, 1, 1), Span: paxos.Span{Lo: 4, Hi: 6}}
@@ -26,12 +26,16 @@ func pinnedFrames() (encoded []string) {
 }
 
 func TestFramesOfEarlierReleasesAreDecodedAndEncodedInTheSameWay(t *testing.T) {
-	testenv.EachRelease(t, "0.4", func(t *testing.T, commit string) {
+	testenv.EachRelease(t, "0.11", func(t *testing.T, commit string) {
 		file := testenv.ReadFile(t, fmt.Sprintf(releasedFrames, commit))
 		for line := range strings.FieldsSeq(string(file)) {
-			require.Contains(t, pinnedFrames(), line)
 			b, err := hex.DecodeString(line)
 			require.NoError(t, err)
+			// These releases sent kinds 2 and 16 only to peers that are refused now.
+			if b[0] == 2 || b[0] == 16 {
+				continue
+			}
+			require.Contains(t, pinnedFrames(), line)
 			f, err := Decode(b)
 			require.NoError(t, err, line)
 			if f.Kind == Message {

@@ -116,8 +116,8 @@ func (c *Cluster) whyNotCaughtUp(now paxos.Time, id paxos.NodeID) string {
 }
 
 // Lags reports whether a reason returned by Compose means that the node is disconnected or has not
-// caught up. Leaders send only the text of the reason, and release 0.2 matches the same endings, so
-// those endings must not change.
+// caught up. Leaders send only the text of the reason, and peers of other releases match the same
+// endings, so those must not change.
 func Lags(waits string) bool {
 	return strings.HasSuffix(waits, ", which leads") ||
 		strings.HasSuffix(waits, " heard of late") || strings.HasSuffix(waits, " slots behind")

@@ -94,8 +94,7 @@ func (ab *AddressBook) IsSuccessor(caughtUp bool) bool {
 	return voter != 0 && (!caughtUp || voter == *ab.predecessor)
 }
 
-// OutlookPrefix begins every Outlook. Release 0.5 has no other name for that condition, so the text
-// must not change.
+// OutlookPrefix begins every Outlook.
 const OutlookPrefix = "this new disk will get the vote automatically"
 
 // Outlook says when this node's new disk will get the vote automatically, or what prevents that. It

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -29,16 +30,28 @@ func TestRefusedHandshakeOfAVoterIsAClaim(t *testing.T) {
 	} {
 		r := newRosterWithVoter(t)
 		adjust(r)
-		require.ErrorContains(t, r.CheckPeer(wire.Hello{Node: 3, Disk: [16]byte{3}}), reason)
+		h := wire.Hello{Node: 3, Messages: frame.Revision, Disk: [16]byte{3}}
+		require.ErrorContains(t, r.CheckPeer(h), reason)
 		require.True(t, r.TakeClaims().Has(3))
 		require.Zero(t, r.TakeClaims())
 	}
 }
 
+func TestPeerWithAnOldRevisionIsRefusedWithTheUpgradeStep(t *testing.T) {
+	for revision := range uint8(4) {
+		r := newRosterWithVoter(t)
+		err := r.CheckPeer(wire.Hello{Node: 3, Messages: revision, Disk: [16]byte{3}})
+		require.Equal(t, &wire.OldReleaseError{Node: 3}, err)
+		require.Regexp(t, `stop all nodes.*0\.12 first`, err.Error())
+		require.True(t, r.TakeClaims().Has(3), "its disk must not be replaced as lost")
+	}
+	require.NoError(t, newRosterWithVoter(t).CheckPeer(wire.Hello{Node: 3, Messages: 4}))
+}
+
 func TestOnlyASecondNewDiskIsAClaim(t *testing.T) {
 	r := newRosterWithVoter(t)
 	claims := func(disk byte, admitted bool) bool {
-		h := wire.Hello{Node: 3, Disk: [16]byte{disk}}
+		h := wire.Hello{Node: 3, Messages: frame.Revision, Disk: [16]byte{disk}}
 		require.NoError(t, r.CheckPeer(h))
 		if admitted {
 			r.OnHello(&h)
@@ -65,7 +78,7 @@ func TestInvalidCertificateIsAClaimOnlyForTheNodeThatItNames(t *testing.T) {
 
 func TestRisingLevelClosesConnectionsOnlyAfterAnOlderNodeWasAdmitted(t *testing.T) {
 	r := newRosterWithVoter(t)
-	require.NoError(t, r.CheckPeer(wire.Hello{Node: 3, Level: 2}))
+	require.NoError(t, r.CheckPeer(wire.Hello{Node: 3, Messages: frame.Revision, Level: 2}))
 	require.False(t, r.raiseFeatureLevel(2))
 	require.True(t, r.raiseFeatureLevel(3))
 }

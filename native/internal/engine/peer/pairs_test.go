@@ -12,13 +12,13 @@ import (
 )
 
 func TestLeaderSendsItsVotesOnlyToDistantFollowersWithClients(t *testing.T) {
-	const distant, near, idle, older = 1, 2, 3, 4
-	p, repairing := &Peers{supportsRevision2: 1<<distant | 1<<near | 1<<idle}, false
+	const distant, near, idle, witness = 1, 2, 3, 4
+	p, repairing := &Peers{greeted: 1<<distant | 1<<near | 1<<idle}, false
 	k := NewPairs(base.Context{Turn: new(base.Turn)}, p, func() bool { return repairing })
 	k.NotePings([]wire.PeerStatus{{Node: distant, RTT: 80 * time.Millisecond},
 		{Node: near, RTT: time.Millisecond}})
 	k.NotePings([]wire.PeerStatus{{Node: near, RTT: time.Second}})
-	for _, n := range []paxos.NodeID{distant, near, older} {
+	for _, n := range []paxos.NodeID{distant, near, witness} {
 		k.NoteRequest(n)
 	}
 	require.EqualValues(t, 1<<distant, k.followersToShareVotesWith())

@@ -138,7 +138,7 @@ type Policy struct {
 
 type leaderCandidate struct {
 	fitness     frame.Fitness
-	reportedAt  paxos.Time // 0 if it has sent no fitness, as releases up to 0.3 never do
+	reportedAt  paxos.Time // 0 if it has sent no fitness
 	processID   uint64
 	appliedSlot paxos.Slot
 

@@ -11,8 +11,8 @@ import (
 // sign of the old disk. Any gap in that knowledge restarts the count.
 
 // confirmsAbsence is added to frame.Fitness.Reaches by a node that has automatic replacement turned
-// on, and that has had no recent sign of a missing voter. No node has the number 0, so releases up
-// to 0.4 ignore this bit. They never set it, and thus never consent to a replacement.
+// on, and that has had no recent sign of a missing voter. The bit is free, because no node has the
+// number 0.
 const confirmsAbsence paxos.NodeSet = 1 << 0
 
 // Disks describes the disks that use the node numbers of the voters.

@@ -105,8 +105,26 @@ func TestAbandonedCommandIsNotResent(t *testing.T) {
 	k, p := oneForwardedProposal()
 	p.deadline = paxos.Never
 	p.waiter.(*Call).abandoned.Store(true)
+	network := new(queueingNetwork)
+	k.peers.SetNetwork(network)
 	k.CheckTimeouts(1)
 	require.Empty(t, k.inFlight)
+
+	withdrawal, err := frame.Decode(network.last)
+	require.NoError(t, err)
+	require.Equal(t, p.id, withdrawal.ID)
+	require.Zero(t, withdrawal.TimeLeft)
+}
+
+// queueingNetwork keeps the last frame that was queued for a peer.
+type queueingNetwork struct {
+	base.Network
+	last []byte
+}
+
+func (n *queueingNetwork) Queue(_ uint8, f []byte) error {
+	n.last = slices.Clone(f)
+	return nil
 }
 
 func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {

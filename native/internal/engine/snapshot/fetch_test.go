@@ -54,7 +54,7 @@ func interruptedTransfer(t *testing.T, perPiece time.Duration) int {
 	supplier := NewSupplier(source, func(_ paxos.NodeID, b []byte) {
 		f, _ := frame.Decode(b)
 		delivered += len(f.Body)
-		fetcher.Enqueue(1, &f, true)
+		fetcher.Enqueue(1, &f)
 	})
 	work := func(after time.Duration) {
 		turn.Now += paxos.Time(after)

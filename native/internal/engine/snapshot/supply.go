@@ -29,7 +29,7 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 	if s.buf == nil {
 		s.buf = make([]byte, transferPieceBytes)
 	}
-	// A peer of an earlier release would install a foreign snapshot.
+	// A foreign snapshot that has taken the place of this file must not reach the peer.
 	if offset == 0 {
 		if err := s.files.checkNotReplaced(slot); err != nil {
 			return err

@@ -15,9 +15,9 @@ const ms = paxos.Time(time.Millisecond)
 
 // simulateFetch simulates a peer's request for the entries that start at slot lacks. It sends as
 // much as the stream allows, and returns the number of ten-slot batches sent.
-func (s *catchUpStream) simulateFetch(now paxos.Time, from paxos.Slot, streams bool) (batches int) {
+func (s *catchUpStream) simulateFetch(now paxos.Time, from paxos.Slot) (batches int) {
 	s.onFetch(now, &paxos.Supply{Life: 1, Span: paxos.Span{Lo: from, Hi: 1 << 20}}, frame.Tag{},
-		Link{Streams: streams, ResendTimeout: 1000 * ms})
+		Link{ResendTimeout: 1000 * ms})
 	for ; s.readDue; batches++ {
 		s.noteSent(10, maxCatchUpMessageBytes)
 	}
@@ -28,7 +28,7 @@ func TestCatchUpSendWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
 	var s catchUpStream
 	var sent []int
 	for trip := range paxos.Time(8) {
-		sent = append(sent, s.simulateFetch(trip*60*ms, max(s.nextSlot, 1), true))
+		sent = append(sent, s.simulateFetch(trip*60*ms, max(s.nextSlot, 1)))
 	}
 	require.Equal(t, []int{8, 16, 32, 64, 64, 64, 64, 64}, sent)
 	require.Equal(t, base.MaxInFlight, s.inFlightBytes)
@@ -36,20 +36,12 @@ func TestCatchUpSendWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
 
 func TestCatchUpEntriesAreResentOnlyWhenThePeerMakesNoProgress(t *testing.T) {
 	var s catchUpStream
-	require.Equal(t, 8, s.simulateFetch(0, 1, true))
-	require.Zero(t, s.simulateFetch(100*ms, 1, true))
-	require.Equal(t, 2, s.simulateFetch(900*ms, 11, true))
-	require.Zero(t, s.simulateFetch(1800*ms, 11, true))
-	require.Equal(t, 9, s.simulateFetch(2000*ms, 11, true))
+	require.Equal(t, 8, s.simulateFetch(0, 1))
+	require.Zero(t, s.simulateFetch(100*ms, 1))
+	require.Equal(t, 2, s.simulateFetch(900*ms, 11))
+	require.Zero(t, s.simulateFetch(1800*ms, 11))
+	require.Equal(t, 9, s.simulateFetch(2000*ms, 11))
 	require.EqualValues(t, 101, s.nextSlot)
-}
-
-func TestPeerOnAnOlderReleaseGetsOneCatchUpBatchPerRequest(t *testing.T) {
-	var s catchUpStream
-	for _, from := range []paxos.Slot{1, 1, 11} {
-		require.Equal(t, 1, s.simulateFetch(0, from, false))
-		require.Equal(t, from+10, s.nextSlot)
-	}
 }
 
 func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
@@ -76,7 +68,7 @@ func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
 
 func TestCatchUpStreamEndsWhenThePeersIncarnationChanges(t *testing.T) {
 	var s catchUpStream
-	s.simulateFetch(0, 1, true)
+	s.simulateFetch(0, 1)
 	s.confirm(ms, 1, 11)
 	require.True(t, s.active(ms))
 	s.confirm(2*ms, 2, 21)

@@ -83,8 +83,7 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 	}
 	if code := status.Code(err); code == codes.Unimplemented ||
 		strings.Contains(err.Error(), "server preface") {
-		return fmt.Errorf(
-			"%s\nfor `synod serve`, use the client port; rebuild a program that uses release 0.3 of package rsm",
+		return fmt.Errorf("%s\nfor `synod serve`, use the client port",
 			status.Convert(err).Message())
 	}
 	return err
@@ -229,7 +228,7 @@ func (f *backupFlags) reportBackup(ctx context.Context, log io.Writer, endpoint 
 		defer conn.Close()
 		err = conn.Invoke(ctx, reportBackupMethod, new(emptypb.Empty), new(emptypb.Empty))
 	}
-	if err != nil && status.Code(err) != codes.Unimplemented { // releases up to 0.4 have no metric
+	if err != nil {
 		fmt.Fprintf(log, "synod: the backup is complete, but %s has not counted it: %s\n", endpoint,
 			remote.ErrorWithHint(err))
 	}

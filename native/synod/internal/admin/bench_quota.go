@@ -64,8 +64,8 @@ func (l *loadGenerator) watchQuota(ctx context.Context, endpoint string) error {
 	// Another node may have a smaller quota. The page's port does not answer this question.
 	if s, failure := l.AskMembers(ctx, endpoint, remote.DownNodeTimeout, nil, nil); failure == nil {
 		for _, a := range s.Answers {
-			if a.Self != nil && a.Self.Quota > 0 && (quota <= 0 || a.Self.Quota < quota) {
-				used = max(used, remote.QuotaUsed(a.Self))
+			if a.Self.Quota > 0 && (quota <= 0 || a.Self.Quota < quota) {
+				used = max(used, a.Self.QuotaUsed)
 				quota = a.Self.Quota
 			}
 		}

@@ -74,8 +74,7 @@ func (f *duFlags) run(ctx context.Context, out io.Writer) error {
 	var report usage.Report
 	switch err := f.connection.CallJSON(ctx, f.endpoint, usage.Method, &f.request, &report); {
 	case status.Code(err) == codes.Unimplemented:
-		return fmt.Errorf(
-			"the node at %s cannot report its usage, because it runs release 0.5 or earlier, or is not `synod serve`; upgrade it, or ask another node",
+		return fmt.Errorf("the node at %s cannot report its usage, because it is not `synod serve`",
 			f.endpoint)
 	case status.Code(err) == codes.PermissionDenied:
 		return errors.New("permission denied: this command requires the root role")

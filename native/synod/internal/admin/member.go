@@ -175,8 +175,6 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		if err := node.CheckWitnessURL(f.witnessURL); err != nil {
 			return nil, fmt.Errorf("--witness: %w", err)
 		}
-		// This is a separate operation because an older node would ignore the witness URL in a
-		// plain "add", and add an ordinary node.
 		r.Op = "add witness"
 		r.Witness = f.witnessURL
 	}
@@ -249,7 +247,7 @@ func (f *memberFlags) queryNodeElectionTimeout(ctx context.Context,
 	defer cancel()
 	answer, err := remote.SendMemberRequest(ctx, &f.connection, f.endpoint,
 		&adminapi.MemberRequest{Op: "list"})
-	if err != nil || answer.Self == nil {
+	if err != nil {
 		return 0
 	}
 	return time.Duration(answer.Self.ElectionMS) * time.Millisecond

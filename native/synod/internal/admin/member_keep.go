@@ -25,16 +25,14 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 	var calls sync.WaitGroup
 	for i, endpoint := range list {
 		calls.Go(func() {
-			switch a, err := remote.SendMemberRequest(ctx, &f.connection, endpoint,
-				&adminapi.MemberRequest{Op: "list"}); {
-			case err != nil:
+			a, err := remote.SendMemberRequest(ctx, &f.connection, endpoint,
+				&adminapi.MemberRequest{Op: "list"})
+			if err != nil {
 				findings[i] = endpoint + ": " + remote.ErrorWithHint(err)
-			case a.Self == nil:
-				findings[i] = endpoint + " runs an older version"
-			default:
-				findings[i] = fmt.Sprintf("%s is node %d", endpoint, a.Self.Node)
-				answers[i] = a
+				return
 			}
+			findings[i] = fmt.Sprintf("%s is node %d", endpoint, a.Self.Node)
+			answers[i] = a
 		})
 	}
 	calls.Wait()
@@ -75,5 +73,5 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 
 // reportsCondition reports whether the node that gave an answer has a condition.
 func reportsCondition(a *adminapi.MemberAnswer, name health.Name) bool {
-	return a.Self != nil && a.Self.Health != nil && a.Self.Health.Conditions.Has(name)
+	return a.Self.Health.Conditions.Has(name)
 }

@@ -173,9 +173,7 @@ func (f *traceFlags) fetchRecordings(ctx context.Context,
 			addresses[m.Node] = append(addresses[m.Node], m.Clients...)
 		}
 	}
-	if first.Self != nil {
-		addresses[first.Self.Node] = []string{f.endpoint}
-	}
+	addresses[first.Self.Node] = []string{f.endpoint}
 
 	var all sync.WaitGroup
 	for n := range addresses {

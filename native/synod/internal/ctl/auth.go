@@ -27,5 +27,5 @@ func wouldLockOut(ctx context.Context, c *remote.Flags, endpoint string) bool {
 	// A linearizable read makes the node apply the users that were just added through another.
 	_, _ = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true})
 	a, err := remote.SendMemberRequest(ctx, c, endpoint, &adminapi.MemberRequest{Op: "list"})
-	return err == nil && a.Self != nil && a.Self.NoRootLogin
+	return err == nil && a.Self.NoRootLogin
 }

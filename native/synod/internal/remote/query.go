@@ -51,12 +51,21 @@ func (f *Flags) CallJSON(ctx context.Context, endpoint, method string,
 	return json.Unmarshal(back.Value, answer)
 }
 
-// SendMemberRequest sends a request of `synod member` to one node.
+// errOldNode reports an answer that lacks the node's own state.
+var errOldNode = errors.New(
+	"the node's release is too old for this command: use the command of that release, or stop all nodes and start this one")
+
+// SendMemberRequest sends a request of `synod member` to one node. The answer to "list" always has
+// the node's state and health.
 func SendMemberRequest(ctx context.Context, t *Flags, endpoint string,
 	r *adminapi.MemberRequest) (*adminapi.MemberAnswer, error) {
 	answer := new(adminapi.MemberAnswer)
 	if err := t.CallJSON(ctx, endpoint, adminapi.MemberMethod, r, answer); err != nil {
 		return nil, err
+	}
+	// A change has been made by now, so only a list is refused.
+	if r.Op == "list" && (answer.Self == nil || answer.Self.Health == nil) {
+		return nil, errOldNode
 	}
 	return answer, nil
 }
@@ -109,7 +118,7 @@ func QueryMember(query QueryFunc, m *adminapi.MemberLine,
 		case err != nil:
 			failure = explainMemberError(address, err)
 		// If the nodes advertise a load balancer or loopback, one would otherwise count for all.
-		case answer.Self != nil && answer.Self.Node != m.Node:
+		case answer.Self.Node != m.Node:
 			failure = fmt.Errorf("node %d answers at %s", answer.Self.Node, address)
 		default:
 			return answer, nil

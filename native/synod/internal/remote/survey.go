@@ -45,11 +45,8 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 	}
 	maps.Copy(s.Errs, failed)
 
-	var asked paxos.NodeSet
-	if first.Self != nil {
-		s.Answers[first.Self.Node] = first
-		asked = asked.With(paxos.NodeID(first.Self.Node))
-	}
+	s.Answers[first.Self.Node] = first
+	asked := paxos.NodeSet(0).With(paxos.NodeID(first.Self.Node))
 
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -90,7 +87,7 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 // BestInformed returns the answer with the newest configuration, preferably from the leader.
 func (s *Survey) BestInformed() *adminapi.MemberAnswer {
 	rank := func(a *adminapi.MemberAnswer) []uint64 {
-		if a.Self == nil || a.Leader != a.Self.Node {
+		if a.Leader != a.Self.Node {
 			return []uint64{uint64(a.Era), uint64(min(a.Leader, 1))}
 		}
 		return []uint64{uint64(a.Era), 2, a.Self.Chosen} // a deposed leader has the shorter log
@@ -110,7 +107,7 @@ func (s *Survey) AdoptEndpoints() {
 	for _, e := range s.Endpoints {
 		a := e.Answer
 		best := s.BestInformed()
-		if a == nil || a.Self == nil || DifferentClusters(best, a) || isDisplaced(a, best) {
+		if a == nil || DifferentClusters(best, a) || isDisplaced(a, best) {
 			continue
 		}
 		if known := s.Answers[a.Self.Node]; known == nil || DifferentClusters(best, known) {

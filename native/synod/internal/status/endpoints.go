@@ -31,7 +31,7 @@ func (s *survey) endpointConditions() (set health.Set) {
 		case a == nil:
 			set.Add(health.EndpointUnused.Saying("the endpoint %s does not answer as a node: %s",
 				e.Address, remote.ErrorWithHint(e.Err)))
-		case a.Self == nil || s.isInReport(a):
+		case s.isInReport(a):
 		case remote.DifferentClusters(best, a):
 			set.Add(health.ClustersDiffer.Saying(
 				"the endpoint %s is node %d of another cluster (%s) than the one in this report (%s)",

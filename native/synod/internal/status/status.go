@@ -148,16 +148,15 @@ func (f *statusFlags) printStatus(out io.Writer, answers *survey) error {
 
 // clusterStatus is the result of `synod status`. Scripts rely on its JSON field names.
 type clusterStatus struct {
-	Healthy  bool                 `json:"healthy"`
-	Leader   uint8                `json:"leader,omitempty"`
-	Survives int                  `json:"survives"`
-	Members  []health.MemberState `json:"members"`
-	Era      uint32               `json:"era"`
-	Nodes    []nodeStatus         `json:"nodes"`
-	Problems health.Set           `json:"problems"`
-	Notes    health.Set           `json:"notes"`
-	// ClusterName is empty if only nodes of release 0.6 or earlier have answered.
-	ClusterName string `json:"cluster_name,omitempty"`
+	Healthy     bool                 `json:"healthy"`
+	Leader      uint8                `json:"leader,omitempty"`
+	Survives    int                  `json:"survives"`
+	Members     []health.MemberState `json:"members"`
+	Era         uint32               `json:"era"`
+	Nodes       []nodeStatus         `json:"nodes"`
+	Problems    health.Set           `json:"problems"`
+	Notes       health.Set           `json:"notes"`
+	ClusterName string               `json:"cluster_name,omitempty"`
 }
 
 // nodeStatus combines two views of a node: that of the leader (or of the node at --endpoint, if the
@@ -165,7 +164,7 @@ type clusterStatus struct {
 type nodeStatus struct {
 	adminapi.MemberLine
 	Error string              `json:"error,omitempty"` // why the node did not respond
-	Self  *adminapi.NodeState `json:"self,omitempty"`  // nil: no response, or an older version
+	Self  *adminapi.NodeState `json:"self,omitempty"`  // nil if it did not respond
 
 	running bool // unlike Up, it does not depend on a link
 }
@@ -176,14 +175,15 @@ func (s *survey) status() *clusterStatus {
 	best := s.BestInformed()
 	found := c.Assess()
 	status := &clusterStatus{
-		Healthy:  found.Healthy,
-		Leader:   best.Leader,
-		Survives: found.Survives,
-		Members:  found.Members,
-		Problems: found.Problems,
-		Notes:    found.Notes,
-		Era:      best.Era,
-		Nodes:    []nodeStatus{},
+		Healthy:     found.Healthy,
+		Leader:      best.Leader,
+		Survives:    found.Survives,
+		Members:     found.Members,
+		Problems:    found.Problems,
+		Notes:       found.Notes,
+		Era:         best.Era,
+		Nodes:       []nodeStatus{},
+		ClusterName: best.Self.ClusterName,
 	}
 
 	status.Notes.Add(s.recordNotes()...)
@@ -191,12 +191,6 @@ func (s *survey) status() *clusterStatus {
 	for _, found := range slices.Concat(s.endpointConditions(), s.addressConditions(),
 		s.tlsConditions()) {
 		status.add(found)
-	}
-
-	for _, a := range s.Answers {
-		if a.Self != nil && (a == best || remote.SameCluster(best, a)) {
-			status.ClusterName = cmp.Or(status.ClusterName, a.Self.ClusterName)
-		}
 	}
 
 	for _, line := range best.Members {
@@ -303,7 +297,7 @@ func (s *clusterStatus) print(out io.Writer) {
 		}
 		if n.Self != nil && n.running && !n.Self.NoStore {
 			revision = fmt.Sprint(n.Self.Revision)
-			store = cli.FormatBytes(remote.QuotaUsed(n.Self))
+			store = cli.FormatBytes(n.Self.QuotaUsed)
 			if n.Self.Quota > 0 {
 				quota = cli.FormatBytes(n.Self.Quota)
 			}
@@ -314,9 +308,7 @@ func (s *clusterStatus) print(out io.Writer) {
 	}
 	_ = w.Flush() // main reports write errors
 
-	if s.ClusterName != "" {
-		fmt.Fprintf(out, "\nthe cluster's name is %q%s\n", s.ClusterName, s.describeHistory())
-	}
+	fmt.Fprintf(out, "\nthe cluster's name is %q%s\n", s.ClusterName, s.describeHistory())
 
 	for _, c := range slices.Concat(s.Problems, s.Notes) {
 		fmt.Fprintf(out, "\n%s%s [%s]\n", c.Sentence(), s.heaviestClient(c), c.Name)

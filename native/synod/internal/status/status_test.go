@@ -12,22 +12,25 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
-	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/virtualtime"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
 type answer = adminapi.MemberAnswer
 
-// healthySurvey returns the answers of three healthy nodes of release 0.5, of which node 2 leads.
-// Package health tests the reports of later releases.
+// healthySurvey returns the answers of three healthy nodes, of which node 2 leads.
 func healthySurvey() *survey {
 	s := &survey{Survey: &remote.Survey{Answers: map[uint8]*answer{}, Errs: map[uint8]error{}}}
 	for id := uint8(1); id <= 3; id++ {
 		a := &answer{Era: 1, From: 1, Prepare: 2, Accept: 2, Leader: 2,
 			Self: &adminapi.NodeState{Node: id, Version: "v1", Ready: true, Bytes: 3 << 20,
-				Quota: 1 << 30, Chosen: 7, Applied: 7}}
+				Quota: 1 << 30, Chosen: 7, Applied: 7, Cluster: "one", ClusterName: "test"}}
+		const all = 1<<1 | 1<<2 | 1<<3
+		a.Self.Health = &health.Report{Node: paxos.NodeID(id),
+			Links: health.Links{Heard: all, Connected: all}}
 		for m := uint8(1); m <= 3; m++ {
 			a.Members = append(a.Members, adminapi.MemberLine{Node: m, Role: "voter", Life: 1,
 				Up: true, Disk: fmt.Sprint("disk", m), Behind: new(int64)})
@@ -53,7 +56,19 @@ func (s *survey) hideNode3() {
 
 func (s *survey) stopNode3() {
 	s.hideNode3()
-	atAll(func(a *answer) { a.Members[2].Up = false })(s)
+	atAll(loseLinkToNode3)(s)
+}
+
+func loseLinkToNode3(a *answer) {
+	a.Members[2].Up = false
+	links := &a.Self.Health.Links
+	links.Heard = links.Heard.Without(3)
+	links.Connected = links.Connected.Without(3)
+	links.Unreached = links.Unreached.With(3)
+}
+
+func reports(c health.Condition) func(*answer) {
+	return func(a *answer) { a.Self.Health.Conditions.Add(c) }
 }
 
 // reachNode3AtAnEndpoint lets node 3 answer only at an endpoint, after a fault.
@@ -75,7 +90,7 @@ var wipeNode3 = atAll(func(a *answer) {
 		adminapi.MemberLine{Node: 3, Role: "learner", Disk: "new", Up: true})
 })
 
-func TestStatusOfOlderNodesListsProblemsWithTheirRemedies(t *testing.T) {
+func TestStatusListsProblemsWithTheirRemedies(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*survey)
 		problems string
@@ -88,24 +103,24 @@ func TestStatusOfOlderNodesListsProblemsWithTheirRemedies(t *testing.T) {
 		"wiped":   {wipeNode3, "new_disk", "synod member replace 3", 0},
 		"wiped, with automatic replacement": {func(s *survey) {
 			wipeNode3(s)
-			s.Answers[3].Self.Troubles = []string{peer.OutlookPrefix + " by about noon"}
+			reports(health.AwaitingVote.Saying("by about noon"))(s.Answers[3])
 		}, "awaiting_vote", "by about noon", 0},
-		"no leader": {atAll(func(a *answer) { a.Leader = 0 }), "no_leader", "enough voters", 0},
-		"a link": {func(s *survey) { s.Answers[2].Members[2].Up = false }, "link_broken",
+		"no leader": {atAll(func(a *answer) {
+			a.Leader = 0
+			reports(health.NoLeader.New())(a)
+		}), "no_leader", "enough voters", 0},
+		"a link": {func(s *survey) { loseLinkToNode3(s.Answers[2]) }, "link_broken",
 			"from node 2 to node 3", 0},
-		"a trouble": {func(s *survey) { s.Answers[3].Self.Troubles = []string{"lost votes"} },
-			"older_trouble", "node 3: lost votes", 0},
-		"full": {func(s *survey) { s.Answers[2].Self.QuotaUsed = 900 << 20 }, "store_nearly_full",
-			"node 2: the store uses 87 % of its quota", 1},
-		"full of small keys in 0.4": {func(s *survey) { s.Answers[2].Self.Keys = 6 << 20 },
-			"store_nearly_full", "88 %", 1},
-		"alarm": {atAll(func(a *answer) { a.Self.Alarms = []string{"NOSPACE"} }), "alarm_nospace",
-			"synod ctl alarm disarm", 1},
-		"behind": {atAll(func(a *answer) { *a.Members[0].Behind = 1e6 }), "far_behind",
-			"node 1: 1000000 slots behind", 0},
-		"an upgrade":       {func(s *survey) { s.First.Self.Version = "v2" }, "", "finish", 1},
-		"release 0.1":      {func(s *survey) { s.Answers[3].Self = nil }, "", "older", 0},
-		"a change":         {atAll(func(a *answer) { a.From = 1000 }), "", "in progress", 0},
+		"alarm": {atAll(func(a *answer) {
+			a.Self.Health.Conditions = health.OfStore(0, a.Self.Quota, true, false)
+		}), "alarm_nospace", "synod ctl alarm disarm", 1},
+		"behind": {func(s *survey) { reports(health.FarBehind.Saying("9 slots behind"))(s.First) },
+			"far_behind", "node 1: 9 slots behind", 0},
+		"an upgrade": {func(s *survey) { s.First.Self.Version = "v2" }, "", "finish", 1},
+		"a change": {func(s *survey) {
+			atAll(func(a *answer) { a.From = 1000 })(s)
+			reports(health.MembershipChanging.New())(s.Answers[2])
+		}, "", "in progress", 0},
 		"flexible quorums": {atAll(func(a *answer) { a.Prepare, a.Accept = 3, 1 }), "", "", 0},
 		"a missed change":  {func(s *survey) { s.Answers[2].Era, s.First.Era = 2, 2 }, "", "", 0},
 		"behind NAT": {reachNode3AtAnEndpoint((*survey).hideNode3, func(*adminapi.MemberLine) {}),
@@ -113,12 +128,16 @@ func TestStatusOfOlderNodesListsProblemsWithTheirRemedies(t *testing.T) {
 		"moved": {reachNode3AtAnEndpoint((*survey).stopNode3, func(own *adminapi.MemberLine) {
 			own.Peer, own.Clients = "new:2", []string{"new:1"}
 		}), "address_changed", "new:1", 0},
-		"another cluster at an endpoint": {reachNode3AtAnEndpoint((*survey).hideNode3,
-			func(own *adminapi.MemberLine) { own.Disk = "other" }), "clusters_differ", "new:1", 0},
+		"another cluster at an endpoint": {func(s *survey) {
+			s.Answers[3].Self.Cluster = "other"
+			reachNode3AtAnEndpoint((*survey).hideNode3,
+				func(own *adminapi.MemberLine) { own.Disk = "other" })(s)
+		}, "clusters_differ", "new:1", 0},
 		"another cluster at an address": {func(s *survey) {
 			stranger := s.Answers[3]
 			s.stopNode3()
 			stranger.Era, stranger.Leader, stranger.Members[2].Disk = 9, 3, "other"
+			stranger.Self.Cluster = "other"
 			s.Answers[3], s.Errs = stranger, nil
 		}, "wrong_cluster", "NOT healthy: node 2 leads", 0},
 	} {
@@ -144,9 +163,9 @@ func TestCanStopWaitsForAnAnswerThatHolds(t *testing.T) {
 		from, until time.Duration
 		takes       time.Duration
 	}{
-		"healthy":            {takes: olderConfirmationTime},
-		"a node returns":     {(*survey).stopNode3, 0, time.Minute, 68 * time.Second},
-		"a fault shows late": {(*survey).stopNode3, 5 * time.Second, never, never},
+		"healthy":            {takes: confirmationTime},
+		"a node returns":     {(*survey).stopNode3, 0, time.Minute, 63 * time.Second},
+		"a fault shows late": {(*survey).stopNode3, 2 * time.Second, never, never},
 		"no answer":          {(*survey).hideNode3, 0, never, never},
 		"a new disk":         {wipeNode3, 0, never, never},
 		"an unreported lag":  {func(s *survey) { s.Answers[3].Self.Applied = 6 }, 0, never, never},
