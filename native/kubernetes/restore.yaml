@@ -36,9 +36,6 @@ spec:
             - --node=1
             - --cluster=demo
             - --peers=1=synod-1.synod:2380,2=synod-2.synod:2380,3=synod-3.synod:2380
-            # These make clients that use watches reload their data.
-            - --bump-revision=1000000000
-            - --mark-compacted
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

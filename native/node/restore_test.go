@@ -31,11 +31,29 @@ func foreignStore(t *testing.T) *kv.Store {
 	return s
 }
 
-func TestRestoredClusterKeepsItsStateAndGrows(t *testing.T) {
+func TestRestoreReusesNoRevisionAndEndsEveryWatch(t *testing.T) {
+	t.Parallel()
+	state := foreignStore(t)
+	highest := int64(1000) // the old cluster went on writing
+	for range 3 {
+		c := newCluster(t, 1, nil)
+		require.NoError(t, Restore(t.Context(), c.config(1), state))
+		c.start(1)
+		require.EqualValues(t, 41, c.execute(1, get("a")).KVs[0].Mod)
+		require.Greater(t, c.nodes[1].Stats().CompactRevision, highest+1)
+		require.EqualValues(t, 1, c.nodes[1].Stats().Leases)
+		highest = c.execute(1, put("b", "2")).Revision
+		c.stop(1)
+	}
+	require.EqualValues(t, 50, state.Stats().Revision, "the caller's store is unchanged")
+	require.EqualValues(t, 40, state.Stats().CompactRevision)
+}
+
+func TestImportedClusterKeepsItsStateAndGrows(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, frequentSnapshots)
 	state := foreignStore(t)
-	require.NoError(t, Restore(t.Context(), c.config(1), state))
+	require.NoError(t, Import(t.Context(), c.config(1), state))
 	err := Restore(t.Context(), c.config(1), state)
 	require.ErrorAs(t, err, new(*MismatchError), "there is one already")
 

@@ -27,9 +27,9 @@ func (g *Group) Backup(ctx context.Context, w io.Writer) error {
 // other nodes with empty directories, with Join and all nodes in Peers, and add them with
 // [Group.Add].
 //
-// Each call creates a separate group, whose nodes refuse those of any other. Its slots continue
-// 1,000,000,000 above those of the backup, so that fencing tokens keep rising unless the old group
-// ran for more slots than that after the backup.
+// Each call creates a separate group, whose nodes refuse those of any other. Its slots resume at
+// a number that is taken from the clock, above all that the old group or an earlier restore has
+// used, so fencing tokens keep rising. That number needs up to 52 bits.
 //
 // If the node meets another group of the same name before it has a second voter or has run for a
 // day, its requests fail with [ErrNoLeader] until you run `synod member keep`.

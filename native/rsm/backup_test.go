@@ -16,7 +16,6 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -61,7 +60,32 @@ func TestBackupToAStalledWriterIsConsistentAndDelaysNoCommand(t *testing.T) {
 	require.Equal(t, []string{large}, c.read(1))
 	require.NoError(t, c.groups[2].Add(t.Context(), 1))
 	require.Equal(t, "2", c.do(1, "new"))
-	require.Greater(t, c.groups[1].Status().Applied, uint64(backup.SlotGap))
+	require.Greater(t, c.groups[1].Status().Applied, old.groups[leader].Status().Applied)
+}
+
+func TestSlotsRiseAcrossEveryRestoreAndRecovery(t *testing.T) {
+	t.Parallel()
+	var file bytes.Buffer
+	c := newCluster(t, 1)
+	c.start(1)
+	c.do(1, "saved")
+	require.NoError(t, c.groups[1].Backup(t.Context(), &file))
+
+	for _, source := range []string{"file", "file", "survivor", "file"} {
+		c.do(1, "lost")
+		highest := c.groups[1].Status().Applied
+		c.stop(1)
+		survivor := c.restoreConfig(1).Dir
+
+		c = newCluster(t, 1)
+		if source == "survivor" {
+			require.NoError(t, Recover(t.Context(), c.restoreConfig(1), survivor))
+		} else {
+			require.NoError(t, Restore(t.Context(), c.restoreConfig(1), bytes.NewReader(file.Bytes())))
+		}
+		c.start(1)
+		require.Greater(t, c.groups[1].Status().Applied, highest+100, source)
+	}
 }
 
 func TestRestoredClustersRejectEachOtherAndTheOriginal(t *testing.T) {

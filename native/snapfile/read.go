@@ -19,8 +19,8 @@ type Options struct {
 	// SkipHashCheck accepts a file whose trailing SHA-256 is wrong or missing, such as the database
 	// file of a stopped etcd.
 	SkipHashCheck bool
-	// BumpRevision is added to the store's revision, so that it is not lower than revisions that
-	// clients saw after the snapshot was saved.
+	// BumpRevision is added to the store's revision. You need neither it nor MarkCompacted with
+	// node.Restore, which raises the revision above all that clients have seen.
 	BumpRevision int64
 	// MarkCompacted compacts the history at the resulting revision, which forces all earlier
 	// watches to start over.

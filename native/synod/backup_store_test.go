@@ -67,8 +67,8 @@ func TestStoreIsBackedUpWithTLSAndUsersAndWithoutAQuorum(t *testing.T) {
 	require.Equal(t, 1, counted())
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	require.Len(t, files, 1)
-	require.Contains(t, requireExit(t, 0, "restore", files[0], "--data-dir", t.TempDir()),
-		"keys 1, versions 1, leases 0, users 2")
+	require.Regexp(t, `keys 1, versions 1, leases 0, compacted at \d+, users 2`,
+		requireExit(t, 0, "restore", files[0], "--data-dir", t.TempDir()))
 
 	c.kill(1)
 	c.kill(2)

@@ -17,7 +17,7 @@ func TestDiskCommandInspectsAndVerifiesADataDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	_, log, code := run(t, "restore", etcdSnapshotPath(t), "--data-dir", dir, "--node", "3",
-		"--cluster", "moved")
+		"--cluster", "moved", "--bump-revision", "0")
 	require.Zero(t, code, log)
 
 	out, log, code := run(t, "disk", "inspect", dir)

@@ -41,7 +41,7 @@ func TestDataMigratesFromEtcdAndBack(t *testing.T) {
 	stop()
 
 	dir := filepath.Join(t.TempDir(), "data")
-	out, log, code := run(t, "restore", file, "--data-dir", dir)
+	out, log, code := run(t, "restore", file, "--data-dir", dir, "--bump-revision", "0")
 	require.Zero(t, code, log)
 	t.Log(out)
 	n, err := node.Open(node.Config{Dir: dir, Cluster: "synod", Node: 1,

@@ -182,11 +182,14 @@ func backupDirs(t *testing.T) (dirs []string) {
 	return dirs
 }
 
-// verifiedState returns what an intact data directory holds.
+// resumedNumber matches a revision or a slot that a restore has taken from the clock.
+var resumedNumber = regexp.MustCompile(`\d{15,}`)
+
+// verifiedState returns what an intact data directory holds, apart from the time of its restore.
 func verifiedState(t *testing.T, dir string) string {
 	_, state, found := strings.Cut(runInProcess(t, "disk", "verify", dir), "it holds")
 	require.True(t, found)
-	return state
+	return resumedNumber.ReplaceAllString(state, "N")
 }
 
 func TestRestoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
@@ -240,7 +243,7 @@ func storeSurvivor(t *testing.T) string {
 		Limits: paxos.Limits{Window: 16, EntryBytes: 8 << 10, WindowBytes: 64 << 10,
 			BatchEntries: 4, BatchBytes: 16 << 10}}
 	empty, _ := node.NewBuilder().Store(1)
-	require.NoError(t, node.Restore(t.Context(), c, empty))
+	require.NoError(t, node.Import(t.Context(), c, empty))
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "old"), os.DirFS(running)))
 	c.Peers = map[paxos.NodeID]string{1: "127.0.0.1:0"}
 	n, err := node.Open(c)

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,7 +15,6 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
-	"github.com/synodlab/synod/native/synod/internal/datadir"
 )
 
 // etcdSnapshotPath returns the path of a snapshot saved by etcd: revision 12, compacted at 6, five
@@ -50,7 +50,7 @@ func TestClusterIsRestoredFromASnapshotOrOneSurvivingDisk(t *testing.T) {
 	t.Parallel()
 	file, dir := etcdSnapshotPath(t), filepath.Join(t.TempDir(), "new", "data")
 	out, log, code := run(t, "restore", file, "--data-dir", dir, "--node", "3",
-		"--cluster", "moved")
+		"--cluster", "moved", "--bump-revision", "0")
 	require.Zero(t, code, log)
 	require.NotContains(t, log, "\r", "nothing is drawn into a file")
 	require.Contains(t, out, "revision 12: keys 5, ")
@@ -82,7 +82,38 @@ func TestClusterIsRestoredFromASnapshotOrOneSurvivingDisk(t *testing.T) {
 	require.Zero(t, code, log)
 	again := readFromDir(t, next, "again", 3, "a")
 	require.Equal(t, got.KVs, again.KVs)
-	require.EqualValues(t, 12+datadir.SurvivorBump, again.Revision, "no client sees one twice")
+	require.Greater(t, again.Revision, int64(1_000_000_000), "no client sees one twice")
+}
+
+func TestEveryRestoreResumesAboveTheLastAndCompacts(t *testing.T) {
+	t.Parallel()
+	file := etcdSnapshotPath(t)
+	var dir string
+	var highest int64
+	restore := func(args ...string) {
+		t.Helper()
+		dir = t.TempDir()
+		out := requireExit(t, 0, append([]string{"restore", "--data-dir", dir}, args...)...)
+		got := readFromDir(t, dir, "synod", 1, "a")
+		require.Equal(t, "4", string(got.KVs[0].Value))
+		require.Greater(t, got.Revision, highest+1000)
+		require.Contains(t, out, fmt.Sprint("compacted at ", got.Revision))
+		require.Contains(t, out, "one machine only")
+		highest = got.Revision
+	}
+
+	restore(file)
+	restore(file, "--bump-revision", "1000000000", "--mark-compacted")
+	restore("--survivor", dir, "--accept-loss", fmt.Sprint(highest))
+	restore(file, "--bump-revision", "5")
+
+	// These data are so recent that the minimum exceeds the clock.
+	last := highest
+	recent := []string{"--survivor", dir, "--accept-loss", fmt.Sprint(last),
+		"--bump-revision", "1000000000"}
+	restore(recent...)
+	require.GreaterOrEqual(t, highest, last+1_000_000_000)
+	restore(recent...)
 }
 
 func TestRestoreRefusesInvalidInputWithAReason(t *testing.T) {
@@ -98,7 +129,9 @@ func TestRestoreRefusesInvalidInputWithAReason(t *testing.T) {
 		"not both":                  {file, "--data-dir", dir, "--survivor", "x"},
 		"--data-dir is missing":     {file},
 		"--node 16":                 {file, "--data-dir", dir, "--node", "16"},
-		"must be given together":    {file, "--data-dir", dir, "--bump-revision", "5"},
+		"--mark-compacted=false":    {file, "--data-dir", dir, "--mark-compacted=false"},
+		"--mark-compacted=true": {file, "--data-dir", dir, "--mark-compacted",
+			"--bump-revision", "0"},
 		"does not include this node, 2": {file, "--data-dir", dir, "--node", "2", "--peers",
 			"1=127.0.0.1:2380"},
 		"--accept-loss requires":       {file, "--data-dir", dir, "--accept-loss", "5"},

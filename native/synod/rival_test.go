@@ -330,16 +330,6 @@ func TestOnlyAPeerStopsANodeAndOnlyRootKeepsIt(t *testing.T) {
 	as("root", 0, "backup", c.file("fresh.db"))
 }
 
-func TestRestoreWarnsOfWatchersUnlessItRaisesTheRevision(t *testing.T) {
-	t.Parallel()
-	for _, flags := range [][]string{nil, {"--bump-revision", "9", "--mark-compacted"}} {
-		out := requireExit(t, 0, append([]string{"restore", etcdSnapshotPath(t), "--data-dir",
-			t.TempDir()}, flags...)...)
-		require.Contains(t, out, "one machine only")
-		require.Equal(t, flags == nil, strings.Contains(out, "watchers"))
-	}
-}
-
 func TestOnlyAnEmptyRivalThatStopsItselfSparesANodeWithData(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()

@@ -21,10 +21,10 @@ type kubeObject struct {
 	Items    []kubeObject
 }
 
-func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
-	x := startSynod(t)
+// startAPIServer runs kube-apiserver against the cluster, and returns its URL once it is ready.
+func (x *cluster) startAPIServer() string {
 	const port = firstPort + 10
-	runInBackground(t, exec.Command(apiserver, "--etcd-servers", x.endpoints("https://"),
+	runInBackground(x.t, exec.Command(apiserver, "--etcd-servers", x.endpoints("https://"),
 		"--etcd-cafile", x.file("ca.crt"), "--etcd-certfile", x.file("client.crt"),
 		"--etcd-keyfile", x.file("client.key"), "--etcd-compaction-interval", "10s",
 		"--bind-address", "127.0.0.1", "--secure-port", strconv.Itoa(port),
@@ -35,12 +35,21 @@ func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
 		"--service-account-key-file", x.file("node-1.crt"),
 		"--service-account-signing-key-file", x.file("node-1.key")), os.Kill)
 	server := "https://" + servers.Address(port)
-	maps := server + "/api/v1/namespaces/default/configmaps"
-	ready := func() bool {
+	x.awaitAPIServer(server)
+	return server
+}
+
+func (x *cluster) awaitAPIServer(server string) {
+	eventually(x.t, "kube-apiserver to be ready", func() bool {
 		code, _ := x.request("GET", server+"/readyz", "")
 		return code == http.StatusOK
-	}
-	eventually(t, "kube-apiserver", ready)
+	})
+}
+
+func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
+	x := startSynod(t)
+	server := x.startAPIServer()
+	maps := server + "/api/v1/namespaces/default/configmaps"
 	list := func() (all kubeObject) {
 		code, text := x.request("GET", maps, "")
 		require.Equal(t, http.StatusOK, code, text)
@@ -75,7 +84,7 @@ func TestKubeAPIServerLosesNoWriteAndDeliversWatchEventsInOrder(t *testing.T) {
 		delete(stored, event.Metadata.Name)
 		last = version
 	}
-	eventually(t, "kube-apiserver to be ready still", ready)
+	x.awaitAPIServer(server)
 	t.Logf("%d objects", len(w.names))
 }
 

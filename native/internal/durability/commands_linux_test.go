@@ -66,7 +66,7 @@ func newWorkspace(t *testing.T) *workspace {
 		"cert client alice --config admin",
 		"backup store.db --endpoint NODE",
 		"backup --dir backups --endpoint NODE",
-		"restore store.db --data-dir survivor",
+		"restore store.db --data-dir survivor --bump-revision 0",
 	} {
 		w.requireSuccess(w.template, command)
 	}

@@ -47,6 +47,8 @@ var (
 	// These are temporary files, the CA's records, and saved copies, whose number may vary.
 	incidentalPattern = regexp.MustCompile(`^\.|^renewed$|\.part$|\.\d{8}-\d{6}\.\d+$`)
 	backupNamePattern = regexp.MustCompile(`synod-\d+-.*\.db$`)
+	// A restore takes its revision or slot from the clock.
+	resumedNumberPattern = regexp.MustCompile(`\d{15,}`)
 )
 
 // describe says what the files in a directory mean. Two runs of a command have the same
@@ -119,5 +121,5 @@ func describeCertificate(path string) string {
 func describeData(dir string) string {
 	out, err := exec.Command(synodProgram(), "disk", "verify", dir).CombinedOutput()
 	_, state, _ := strings.Cut(string(out), "it holds")
-	return fmt.Sprintf("error %v, state %s", err, state)
+	return fmt.Sprintf("error %v, state %s", err, resumedNumberPattern.ReplaceAllString(state, "N"))
 }

@@ -51,7 +51,7 @@ func (s *simulation) checkBackup() (err error) {
 	if err != nil {
 		return err
 	}
-	if err := backup.Restore(ctx, cfg, r); err != nil {
+	if err := restoreAtFixedTime(ctx, cfg, r); err != nil {
 		return err
 	}
 	n := &simulatedNode{checkedMachine: s.openCheckedMachine(false, crashImage{})}
@@ -74,6 +74,23 @@ func (s *simulation) checkBackup() (err error) {
 	}
 	return plain.Read(ctx, n.engine, n.checkAgainstReference)
 }
+
+// restoreAtFixedTime restores a backup so that the same seed always leads to the same slots.
+func restoreAtFixedTime(ctx context.Context, cfg base.Config, r *backup.Reader) error {
+	if err := cfg.Fill(); err != nil {
+		return err
+	}
+	defer cfg.Env.Close()
+
+	cfg.Env = stoppedClock{cfg.Env}
+	return backup.Restore(ctx, cfg, r)
+}
+
+// A stoppedClock is an environment whose time never changes.
+type stoppedClock struct{ base.Env }
+
+// Now implements base.Env.
+func (stoppedClock) Now() time.Time { return time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC) }
 
 // rewindToBackup discards the part of the history that the backup does not include.
 func (s *simulation) rewindToBackup(commands uint64) {

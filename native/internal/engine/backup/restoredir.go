@@ -17,10 +17,6 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// SlotGap is how many slots a new group skips. Machines use slots as fencing tokens, and clients
-// may hold tokens from commands that the backup or the survivor lacks.
-const SlotGap = 1_000_000_000
-
 // ErrNotEmpty reports that a restore would overwrite files.
 var ErrNotEmpty = errors.New("it is not empty; choose a new directory")
 
@@ -209,7 +205,8 @@ func (t restoreTarget) removeRestore() error {
 func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
 	c.Join = false
-	return t.createLog(ctx, c, last+SlotGap, state, nil)
+	next, _ := ResumeAt(Now(&c), int64(last), 0)
+	return t.createLog(ctx, c, paxos.Slot(next), state, nil)
 }
 
 // createLog calls storage.Create, whose manifest replaces the placeholder.

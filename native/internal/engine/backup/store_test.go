@@ -23,7 +23,7 @@ func storeRestorer(t *testing.T) func(disk.FS) error {
 	require.NoError(t, err)
 
 	return func(to disk.FS) error {
-		return RestoreStore(t.Context(), config(to), SlotGap, bytes.NewReader(state),
+		return RestoreStore(t.Context(), config(to), 1000, bytes.NewReader(state),
 			map[string][]byte{datafile.Restored: nil})
 	}
 }

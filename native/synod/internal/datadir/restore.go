@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +32,9 @@ type restoreFlags struct {
 	peers, config            string
 	peerAddresses            map[paxos.NodeID]string // parsed from peers
 	snapshotOptions          snapfile.Options
+	minimumBump              int64
+	markCompacted            bool
+	keepsRevisions           bool // --bump-revision is 0
 	survivingNodeDir         string
 	confirmedRevisionOrSlot  int64
 }
@@ -43,8 +47,13 @@ func RestoreCommand() *cobra.Command {
 		Short: "Create a cluster from a snapshot or a surviving disk",
 		Long: `Create the data directory of a new cluster from a snapshot file. The file comes from
 'synod backup', or from 'etcdctl snapshot save' against Synod or etcd 3.4 to 3.7, and may be
-gzipped. Keys, their history, revisions, leases, users and roles are preserved, and each lease
-starts again with its full TTL. The command prints any 'synod serve' flags that the data needs.
+gzipped. Keys, leases, users and roles are preserved, and each lease starts again with its full TTL.
+The command prints any 'synod serve' flags that the data needs.
+
+The new cluster resumes at a revision that is taken from the clock, above all that the old cluster
+or an earlier restore has used. Its history is compacted there, so watchers reload their data, and
+fencing tokens keep rising. To migrate from etcd, or to read the history in a backup, keep the
+revision and the history with --bump-revision 0.
 
 Restore on one machine only. This differs from 'etcdutl snapshot restore', which you run on each
 machine with --initial-cluster. Every restore creates a separate cluster with a single voter, and
@@ -102,10 +111,10 @@ func (f *restoreFlags) register(c *cobra.Command) {
 		"store the peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`, so that 'synod serve' needs no --peers; this does not make the other nodes voters")
 	flags.IntVar(&f.maxSlotsInFlight, "window", node.DefaultLimits().Window,
 		"window of the new cluster, in `SLOTS`; 'synod serve' must use the same --window")
-	flags.Int64Var(&f.snapshotOptions.BumpRevision, "bump-revision", 0,
-		"add `NUMBER` to the revision; choose more than the number of writes since the snapshot, so that clients never see a revision twice; requires --mark-compacted (default with --survivor: 1000000000)")
-	flags.BoolVar(&f.snapshotOptions.MarkCompacted, "mark-compacted", false,
-		"compact the history at the new revision, which forces watchers to start over; requires --bump-revision")
+	flags.Int64Var(&f.minimumBump, "bump-revision", 0,
+		"raise the revision by at least `NUMBER`; 0 keeps the revision and the history, which is safe only if the old cluster accepted no later write (default: raise it to a number from the clock)")
+	flags.BoolVar(&f.markCompacted, "mark-compacted", false,
+		"accepted as in etcdutl; a restore that raises the revision always compacts the history")
 	flags.BoolVar(&f.snapshotOptions.SkipHashCheck, "skip-hash-check", false,
 		"accept a file without a checksum, such as member/snap/db of a stopped etcd")
 	flags.StringVar(&f.survivingNodeDir, "survivor", "",
@@ -114,26 +123,17 @@ func (f *restoreFlags) register(c *cobra.Command) {
 		"confirm --survivor by passing the `REVISION` or slot that it printed")
 }
 
-// SurvivorBump is the default of --bump-revision when a cluster is restored from one surviving
-// node's disk (--survivor). Clients may have seen revisions that this disk missed. The value is far
-// larger than any plausible number of those, so that revisions never go backward.
-const SurvivorBump = 1_000_000_000
-
 func (f *restoreFlags) validate(c *cobra.Command) error {
 	f.config, _ = c.Flags().GetString("config") // cli.Configurable has defined this flag
-	if flags := c.Flags(); f.survivingNodeDir != "" && !flags.Changed("bump-revision") &&
-		!flags.Changed("mark-compacted") {
-		f.snapshotOptions.BumpRevision = SurvivorBump
-		f.snapshotOptions.MarkCompacted = true
-	}
+	f.keepsRevisions = c.Flags().Changed("bump-revision") && f.minimumBump == 0
 
 	switch {
-	case f.snapshotOptions.BumpRevision < 0 || f.snapshotOptions.BumpRevision > 1<<40:
-		return fmt.Errorf("--bump-revision %d: must be from 1 to %d",
-			f.snapshotOptions.BumpRevision, int64(1)<<40)
-	case (f.snapshotOptions.BumpRevision > 0) != f.snapshotOptions.MarkCompacted:
-		return errors.New(
-			"--bump-revision and --mark-compacted must be given together, so that clients never see a history with a gap")
+	case f.minimumBump < 0 || f.minimumBump > 1<<40:
+		return fmt.Errorf("--bump-revision %d: must be from 0 to %d", f.minimumBump, int64(1)<<40)
+	case c.Flags().Changed("mark-compacted") && f.markCompacted == f.keepsRevisions:
+		return fmt.Errorf(
+			"--mark-compacted=%t: the history is kept with --bump-revision 0, and compacted otherwise; leave this flag out",
+			f.markCompacted)
 	case f.survivingNodeDir != "" && f.snapshotOptions.SkipHashCheck:
 		return errors.New("--skip-hash-check applies only to a snapshot file, not to --survivor")
 	case f.survivingNodeDir == "" && c.Flags().Changed("accept-loss"):
@@ -199,14 +199,14 @@ func checkInputIsKept(input, dir string) error {
 	return err
 }
 
-// readSnapshotFile returns the store in a snapshot file.
-func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
-	file *os.File) (*kv.Store, *snapfile.Contents, error) {
+// readSnapshotFile loads a snapshot file into b.
+func (f *restoreFlags) readSnapshotFile(c *cobra.Command, file *os.File,
+	b *kv.Builder) (*snapfile.Contents, error) {
 	if info, err := file.Stat(); err == nil && !info.Mode().IsRegular() {
-		return nil, nil, errors.New("not a regular file")
+		return nil, errors.New("not a regular file")
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+file.Name())
@@ -215,22 +215,22 @@ func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 	// Prefer the data directory's disk, because the temporary directory may be small or in memory.
 	file, done, err := backupfile.Unpack(file, f.dir, filepath.Dir(filepath.Clean(f.dir)))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer done()
 	info, err := file.Stat()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
 	f.snapshotOptions.Progress = bar.Show
-	s, held, err := snapfile.Read(file, info.Size(), f.snapshotOptions, node.NewBuilder())
+	_, held, err := snapfile.Read(file, info.Size(), f.snapshotOptions, b)
 	if errors.Is(err, snapfile.ErrNoSum) {
 		if head, _ := backupfile.ReadHeader(file); backupfile.IsDatabase(head) {
 			err = fmt.Errorf("%w; if the database is complete, read it with --skip-hash-check", err)
 		}
 	}
-	return s, held, err
+	return held, err
 }
 
 // restoreFromFile restores a snapshot file.
@@ -253,7 +253,8 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 		return cli.BadInputf("%s: %w", name, err)
 	}
 
-	s, held, err := f.readSnapshotFile(c, file)
+	b := node.NewBuilder()
+	held, err := f.readSnapshotFile(c, file, b)
 	if err != nil {
 		return cli.BadInputf("%s: %w", name, err)
 	}
@@ -262,12 +263,12 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if err := f.createKVDataDir(c, config, s); err != nil {
+	s, err := f.createKVDataDir(c, config, b, held.Store.Revision)
+	if err != nil {
 		return err
 	}
 
 	out := c.OutOrStdout()
-	fmt.Fprintf(out, "%s holds %s\n", f.dir, summarizeStore(s))
 	for _, what := range held.LeftOut {
 		fmt.Fprintln(out, "not restored:", what)
 	}
@@ -330,15 +331,42 @@ func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
 	return c, nil
 }
 
-// createKVDataDir creates the data directory of a new cluster that holds s.
-func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, s *kv.Store) error {
+// createKVDataDir creates the data directory of a new cluster from the data in b, which ends at the
+// revision last. It prints and returns the new store.
+func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, b *kv.Builder,
+	last int64) (*kv.Store, error) {
 	// Reading the data may have taken long, and package node accepts a directory with other files.
 	if err := checkRestoreTarget(f.dir); err != nil {
-		return cli.BadInput(err)
+		return nil, cli.BadInput(err)
 	}
-	return f.createDataDir(c, func(ctx context.Context) error {
-		return node.Restore(ctx, config, s)
-	})
+
+	// Unlike node.Restore, this applies the minimum, and needs no second copy of the store's index.
+	revision := last
+	followsClock := false
+	if !f.keepsRevisions {
+		revision, followsClock = backup.ResumeAt(time.Now(), last, f.minimumBump)
+		b.Compact(revision)
+	}
+	s, _ := b.Store(revision)
+
+	err := f.createDataDir(c, func(ctx context.Context) error { return node.Import(ctx, config, s) })
+	if err != nil {
+		return nil, err
+	}
+
+	out := c.OutOrStdout()
+	fmt.Fprintf(out, "%s holds %s\n", f.dir, summarizeStore(s))
+	if f.keepsRevisions {
+		return s, nil
+	}
+	fmt.Fprintf(out, "The data is that of revision %d. The revision was raised, so that watchers reload.\n",
+		last)
+	if !followsClock {
+		fmt.Fprintln(out, "The new revision does not follow this machine's clock, because --bump-revision asks for more,\n"+
+			"or the clock is wrong now or was wrong at an earlier restore. Make a backup of the new cluster,\n"+
+			"because a later restore of an older file could resume below this revision.")
+	}
+	return s, nil
 }
 
 // createDataDir calls write to fill the data directory. If write fails, it has removed its files.
@@ -407,13 +435,6 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	}
 
 	f.printRivalAdvice(out)
-	if f.snapshotOptions.BumpRevision == 0 {
-		fmt.Fprintf(out, `
-WARNING: the revision was not raised. If the old cluster accepted later writes, running watchers
-will miss events without any error, and clients will see revisions twice. Restart all clients that
-watch, or restore again into an empty directory with --bump-revision %d --mark-compacted.
-`, SurvivorBump)
-	}
 }
 
 // printRivalAdvice warns of the mistakes that leave two clusters with one name.

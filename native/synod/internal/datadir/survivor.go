@@ -74,21 +74,17 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 		// The data exceeds this program's limits.
 		return cli.BadInputf("%s: %v", f.survivingNodeDir, code)
 	}
-	revision += f.snapshotOptions.BumpRevision
-	if f.snapshotOptions.MarkCompacted {
-		b.Compact(revision)
-	}
-	state, _ := b.Store(revision)
 
 	config, err := f.nodeConfig(s.Limits)
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if err := f.createKVDataDir(c, config, state); err != nil {
+	fmt.Fprintln(out)
+	state, err := f.createKVDataDir(c, config, b, revision)
+	if err != nil {
 		return err
 	}
 
-	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, summarizeStore(state))
 	f.printNextSteps(out, serveFlagsNeededByStore(out, state, new(snapfile.Contents)))
 	return nil
 }
