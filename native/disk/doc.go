@@ -45,14 +45,15 @@
 //	log-00000001  the segments, numbered without gaps
 //	SUMMARY-1, -2 two copies of the summary; a log from release 0.3 or earlier has none yet
 //	damaged-…     damaged files that have been replaced
-//	foreign-…     segments and snapshots that belong elsewhere; they are never deleted
+//	foreign-…     files that belong elsewhere; they are never deleted
 //	next          a segment that is being prepared; it is ignored until it is renamed
 //	spare         a released segment whose blocks will be reused
 //	ballast       a few blocks that are freed when the disk is too full to write a small file
 //	snap-…        complete, durable snapshots; snapshot.new and snapshot.part are unfinished
 //
 // Any other file belongs to the caller. [Log.WriteFile] replaces small files atomically, in the
-// same way as DISK.
+// same way as DISK. Before Open creates a log in a directory of the operating system, it sets aside
+// any file that it finds under one of the names that a node uses.
 //
 // The disk ID is 128 random bits, generated when the directory is created and made durable before
 // any record. A wiped disk therefore comes back as a different disk (`synod run B-11`), and a

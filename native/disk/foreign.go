@@ -2,7 +2,6 @@ package disk
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 
@@ -11,20 +10,8 @@ import (
 
 // setAsideForeignFile durably gives a file an unused name that begins with datafile.ForeignPrefix.
 func setAsideForeignFile(dir FS, name string) error {
-	taken, err := dir.List()
-	if err != nil {
-		return err
-	}
-
-	aside := datafile.ForeignPrefix + name
-	for n := 2; slices.Contains(taken, aside); n++ {
-		aside = fmt.Sprintf("%s%d-%s", datafile.ForeignPrefix, n, name)
-	}
-
-	if err := dir.Rename(name, aside); err != nil {
-		return err
-	}
-	return dir.SyncDir()
+	_, err := datafile.SetAside(dir, name)
+	return err
 }
 
 // belongsToAnotherUser reports whether this process may not read a file. It then cannot have

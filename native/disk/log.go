@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+
+	"github.com/synodlab/synod/native/internal/datafile"
 )
 
 const (
@@ -182,6 +184,12 @@ func (o *Options) setDefaults() error {
 }
 
 func (l *Log) openOSDirectory() error {
+	// This comes first, because the test of direct writes and the lock already write files.
+	err := datafile.ClaimNames(&osFS{dir: l.dir}, l.dir, datafile.IsOwn, l.opt.Logger)
+	if err != nil {
+		return err
+	}
+
 	dir, refused, err := openDir(l.dir, l.opt.Buffered)
 	if err != nil {
 		return err

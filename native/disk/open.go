@@ -239,7 +239,7 @@ func (l *Log) findSpareAndBallast() {
 		case datafile.Ballast:
 			l.hasBallastFile = true
 		}
-		if strings.HasPrefix(name, datafile.ExportPrefix) {
+		if datafile.IsExport(name) {
 			_ = l.fs.Remove(name) // if this fails, the next Open tries again
 		}
 	}

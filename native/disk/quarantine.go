@@ -2,7 +2,6 @@ package disk
 
 import (
 	"errors"
-	"strings"
 	"sync"
 
 	"github.com/synodlab/synod/native/internal/datafile"
@@ -95,7 +94,7 @@ func (l *Log) NoteDamage(err error) { _ = l.damagedFiles.addFromError(err) }
 func (l *Log) RemoveDamaged() error {
 	names, err := l.fs.List()
 	for _, name := range names {
-		if strings.HasPrefix(name, datafile.DamagedPrefix) {
+		if datafile.IsDamaged(name) {
 			err = errors.Join(err, l.fs.Remove(name))
 		}
 	}

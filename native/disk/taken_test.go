@@ -23,3 +23,13 @@ func TestOnlyTheNodesOwnFilesCountAsReusableSpace(t *testing.T) {
 		require.Equal(t, want, l.Taken()-before, name)
 	}
 }
+
+func TestOnlyTheLogsOwnDamagedFilesAreRemoved(t *testing.T) {
+	d, _, l := newSummarizedLog(t)
+	d.Replace("damaged-log-00000009", []byte{1})
+	d.Replace("damaged-copy.db", []byte{1})
+
+	require.NoError(t, l.RemoveDamaged())
+	require.NotContains(t, d.Names(), "damaged-log-00000009")
+	require.Contains(t, d.Names(), "damaged-copy.db")
+}

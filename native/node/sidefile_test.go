@@ -53,6 +53,10 @@ func TestFailedChangeOfASmallFileIsRepeated(t *testing.T) {
 	path := func(name string) string { return filepath.Join(c.dir(1), name) }
 	// A folder that is not empty can be neither removed nor replaced.
 	block := func(name string) { require.NoError(t, os.MkdirAll(path(name+"/x"), 0o700)) }
+	// The first start would rename the obstacle.
+	c.start(1)
+	c.stop(1)
+	require.NoError(t, os.Remove(path(datafile.Writers)))
 	block(datafile.Writers)
 	c.start(1)
 	require.NoError(t, os.Remove(path(datafile.Incomplete)))

@@ -91,8 +91,8 @@ const (
 	// DamagedPrefix marks a damaged file that has been replaced. No release reads such a file, but
 	// an operator may still be able to recover data from it.
 	DamagedPrefix = "damaged-"
-	// ForeignPrefix marks a file that belongs to another disk or cluster. Unlike a damaged file, it
-	// is kept even when space is short, because it may be somebody's only copy.
+	// ForeignPrefix marks a file of another disk, cluster or program. Unlike a damaged file, it is
+	// kept even when space is short, because it may be somebody's only copy.
 	ForeignPrefix = "foreign-"
 	// UnpackedPrefix is followed by a random number. It marks the copy of a gzipped backup, which a
 	// restore unlinks at once.
@@ -103,12 +103,6 @@ const (
 
 // Summaries lists both copies of the log's summary.
 var Summaries = [2]string{FirstSummary, SecondSummary}
-
-// IsSegment reports whether a name belongs to a segment of the log.
-func IsSegment(name string) bool { return strings.HasPrefix(name, SegmentPrefix) }
-
-// IsSnapshot reports whether a name belongs to a complete snapshot.
-func IsSnapshot(name string) bool { return strings.HasPrefix(name, SnapshotPrefix) }
 
 // IsSummary reports whether a name belongs to a copy of the log's summary.
 func IsSummary(name string) bool { return name == FirstSummary || name == SecondSummary }
@@ -161,7 +155,7 @@ func HoldsData(dir string) Answer {
 	// A node can rebuild a lost manifest from the other files.
 	entries, err := os.ReadDir(filepath.Clean(dir))
 	for _, e := range entries {
-		if IsData(e.Name()) && !isLookalike(e.Name()) {
+		if IsData(e.Name()) {
 			return Yes
 		}
 	}
@@ -169,12 +163,4 @@ func HoldsData(dir string) Answer {
 		return Unknown
 	}
 	return No
-}
-
-// isLookalike reports whether a name only begins like that of a segment or a snapshot, as
-// "log-archive" does. No node reads such a file.
-func isLookalike(name string) bool {
-	_, number, _ := strings.Cut(name, "-")
-	_, err := strconv.ParseUint(number, 10, 64)
-	return (IsSegment(name) || IsSnapshot(name)) && err != nil
 }

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -107,7 +108,8 @@ func removeLeftovers(path string) {
 	prefix := temporaryPrefix(path)
 	entries, _ := os.ReadDir(dir) // a leftover that stays is not in anybody's way
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), prefix) {
+		number, found := strings.CutPrefix(e.Name(), prefix)
+		if _, err := strconv.ParseUint(number, 16, 64); found && err == nil && len(number) == 16 {
 			_ = os.Remove(filepath.Join(dir, e.Name()))
 		}
 	}

@@ -44,13 +44,15 @@ func TestCreateNeverOverwrites(t *testing.T) {
 
 func TestWriteRemovesOnlyItsOwnLeftovers(t *testing.T) {
 	dir := t.TempDir()
-	others := temporaryPrefix("other") + "1"
-	for _, name := range []string{temporaryPrefix("list") + "1", others, "list.new"} {
+	const number = "0123456789abcdef"
+	own := temporaryPrefix("list") + number
+	kept := []string{temporaryPrefix("other") + number, own + ".saved", "list.new"}
+	for _, name := range append(kept, own) {
 		testenv.WriteFile(t, filepath.Join(dir, name), nil)
 	}
 
 	require.NoError(t, Replace(filepath.Join(dir, "list"), nil, 0o600))
-	require.Equal(t, []string{others, "list", "list.new"}, namesIn(t, dir))
+	require.ElementsMatch(t, append(kept, "list"), namesIn(t, dir))
 }
 
 func TestSimultaneousReplacementsAllSucceed(t *testing.T) {

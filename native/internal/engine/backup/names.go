@@ -18,7 +18,7 @@ var (
 	// A replay of the survivor's copy adds files to it, as a starting node would.
 	survivorFilePattern = anyOf(datafile.SurvivorPrefix,
 		`(DISK|ORIGIN|OVERWRITING|RESTORING|RESULTS|SUMMARY-[12]|WRITERS)(\.new)?`,
-		`((damaged|foreign)-.*)?(DISK|SUMMARY-[12]|log-\d+|snap-\d+)`,
+		`(damaged-|foreign-(\d+-)?)?(DISK|SUMMARY-[12]|log-\d+|snap-\d+)`,
 		`next|spare|ballast|snapshot\.new`)
 	// These files may be left before the directory is marked.
 	earlyFilePattern = anyOf(``,

@@ -12,7 +12,10 @@ import (
 )
 
 // lookalikes resemble the names that a restore writes.
-var lookalikes = []string{"snapshot", "survivor-notes", "survivor-1.tar", "next.new", "SUMMARY-3"}
+var lookalikes = []string{
+	"snapshot", "survivor-notes", "survivor-1.tar", "next.new", "SUMMARY-3",
+	"survivor-damaged-copy-of-DISK",
+}
 
 // diskWith returns a disk with files that each hold their own name.
 func diskWith(t *testing.T, names ...string) *memfs.Disk {

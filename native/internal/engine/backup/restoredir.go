@@ -142,6 +142,11 @@ func populateRestoreTarget(c *base.Config, check func(t restoreTarget, dir strin
 	if err := check(t, c.Dir); err != nil {
 		return err
 	}
+	if c.Files == nil {
+		if err := datafile.ClaimNames(t, c.Dir, datafile.IsOwn, c.Logger); err != nil {
+			return err
+		}
+	}
 	lock, err := t.FS.Lock()
 	if err != nil {
 		return err

@@ -156,18 +156,21 @@ func filePurpose(name string) string {
 	if of, is := strings.CutSuffix(name, datafile.UnfinishedSuffix); is && filePurposes[of] != "" {
 		return "an unfinished " + of + "; not needed"
 	}
+
+	original, isSurvivorCopy := strings.CutPrefix(name, datafile.SurvivorPrefix)
+	isSurvivorCopy = isSurvivorCopy && datafile.IsOwn(original)
 	switch {
-	case strings.HasPrefix(name, datafile.DamagedPrefix):
+	case datafile.IsDamaged(name):
 		return "a damaged file that has been replaced; not needed"
 	case strings.HasPrefix(name, datafile.ForeignPrefix):
-		return "a file of another cluster or node, which was set aside; move it elsewhere"
+		return "a file of another cluster, node or program, which was set aside; move it elsewhere"
 	case datafile.IsSegment(name):
 		return "an old log file; not needed"
-	case strings.HasPrefix(name, datafile.FlightPrefix):
+	case datafile.IsFlight(name):
 		return "the flight recorder, for `synod trace`; not needed"
-	case strings.HasPrefix(name, datafile.ExportPrefix):
+	case datafile.IsExport(name):
 		return "a temporary snapshot for a peer or a backup; not needed"
-	case strings.HasPrefix(name, datafile.SurvivorPrefix):
+	case isSurvivorCopy:
 		return "left over from a recovery; not needed"
 	case datafile.IsSnapshot(name):
 		return "a snapshot of the store"

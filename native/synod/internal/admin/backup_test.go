@@ -409,3 +409,14 @@ func TestBackupToAStalledPipeEndsWithItsContext(t *testing.T) {
 	c.SetArgs([]string{"-", "--endpoint", (&fakeStore{revision: 9}).serve(t)})
 	require.ErrorIs(t, c.ExecuteContext(ctx), context.Canceled)
 }
+
+func TestBackupRefusesANameThatTheNodeBesideItWouldDelete(t *testing.T) {
+	dir := t.TempDir()
+	part, err := createPartFor(filepath.Join(dir, "next"))
+	require.NoError(t, err, "no node uses the directory")
+	require.NoError(t, part.Close())
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "DISK"), nil, 0o600))
+	_, err = createPartFor(filepath.Join(dir, "next"))
+	require.ErrorContains(t, err, "choose another name")
+}

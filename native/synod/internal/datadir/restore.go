@@ -349,6 +349,7 @@ func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, b *
 	}
 	s, _ := b.Store(revision)
 
+	config.Logger = warningLogger(c)
 	err := f.createDataDir(c, func(ctx context.Context) error { return node.Import(ctx, config, s) })
 	if err != nil {
 		return nil, err

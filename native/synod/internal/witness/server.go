@@ -24,6 +24,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/witness"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -48,6 +49,11 @@ type server struct {
 func openServer(dir, secretFile string, log *slog.Logger) (*server, error) {
 	files, err := disk.ReadWrite(dir)
 	if err != nil {
+		return nil, err
+	}
+
+	isLock := func(name string) bool { return name == datafile.Lock }
+	if err := datafile.ClaimNames(files, dir, isLock, log); err != nil {
 		return nil, err
 	}
 
