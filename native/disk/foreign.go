@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/synodlab/synod/native/internal/datafile"
 )
@@ -38,6 +39,24 @@ func (l *Log) segmentOwner(seq uint64) ID {
 		return id
 	}
 	return ID{}
+}
+
+// isOtherKindOfFile reports whether the file with a segment's name has neither the first bytes nor
+// the size of a segment. Damage changes only one of the two.
+func (l *Log) isOtherKindOfFile(seq uint64) bool {
+	file, err := l.fs.OpenBuffered(segmentName(seq))
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+
+	size, err := file.Size()
+	if err != nil || size%blockBytes == 0 {
+		return false
+	}
+	head := make([]byte, min(size, int64(len(segmentMagic))))
+	_, err = file.ReadAt(head, 0)
+	return err == nil && !strings.HasPrefix(segmentMagic, string(head))
 }
 
 // setAsideIfForeign renames the file with a segment's name if it belongs to another disk, and
@@ -105,6 +124,16 @@ func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error)
 	}
 
 	for i, seq := range present {
+		// A name with a date, such as log-20261231, would pass for the end of a log with huge gaps.
+		if seq > m.newestSegment+1 && l.isOtherKindOfFile(seq) {
+			l.opt.Logger.Warn("setting aside a file that has the name of a log file, but is none",
+				"dir", l.dir, "file", segmentName(seq))
+			if err := setAsideForeignFile(l.fs, segmentName(seq)); err != nil {
+				return nil, err
+			}
+			continue
+		}
+
 		if segments[i] == m.id || segments[i] == (ID{}) {
 			own = append(own, seq)
 			continue

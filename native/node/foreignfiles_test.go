@@ -48,6 +48,19 @@ func TestNodeKeepsFilesWhoseNamesOnlyResembleItsOwn(t *testing.T) {
 	require.NoFileExists(t, filepath.Join(c.dir(1), export))
 }
 
+func TestFileWithADateForASegmentNumberDoesNotPreventAStart(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.execute(1, put("k", "v"))
+	c.stop(1)
+	c.plantFiles("log-20261231")
+
+	c.start(1)
+	require.EqualValues(t, 1, c.execute(1, get("k")).Count)
+	c.requirePlanted("foreign-", "log-20261231")
+}
+
 func TestFirstStartRenamesAndLogsFilesThatHaveItsNames(t *testing.T) {
 	t.Parallel()
 	names := []string{
