@@ -109,7 +109,6 @@ func TestVoteOfAWitnessCountsOnlyWhereItsDiskIsListed(t *testing.T) {
 servers S1..S3
 clients C1
 machine kv
-seed 1799143501024246
 timeout 1000ms..2000ms
 schedule by-hand
 deliver every request
