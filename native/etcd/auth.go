@@ -6,6 +6,8 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
 )
@@ -108,6 +110,10 @@ func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 	return &pb.AuthUserChangePasswordResponse{Header: header}, err
 }
 
+// needsPasswordHeader is a gRPC metadata key that `synod ctl user passwd` sends. If it has any value,
+// UserGet fails for a user who cannot have a password, which etcd's API does not reveal.
+const needsPasswordHeader = "synod-needs-password"
+
 func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (
 	*pb.AuthUserGetResponse, error) {
 	a, err := s.readAccounts(ctx, func(u *kv.User) bool { return u.Name == r.Name })
@@ -117,6 +123,9 @@ func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (
 	u := a.User(r.Name)
 	if u == nil {
 		return nil, rpctypes.ErrGRPCUserNotFound
+	}
+	if u.NoPassword && metadataLookupFunc(ctx)(needsPasswordHeader) != "" {
+		return nil, status.Error(codes.FailedPrecondition, "synod: the user cannot have a password")
 	}
 	return &pb.AuthUserGetResponse{Header: s.currentHeader(), Roles: u.Roles}, nil
 }

@@ -125,6 +125,8 @@ func rejectUnicodeDashFlags(c *cobra.Command, args []string) error {
 }
 
 func main() {
+	ctl.RunIfGuard()
+
 	root := rootCommand()
 	out := &errorRecordingWriter{out: os.Stdout}
 	root.SetOut(out)

@@ -3,10 +3,16 @@ package ctl
 import (
 	"context"
 	"errors"
+	"fmt"
 
+	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
@@ -28,4 +34,40 @@ func wouldLockOut(ctx context.Context, c *remote.Flags, endpoint string) bool {
 	_, _ = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true})
 	a, err := remote.SendMemberRequest(ctx, c, endpoint, &adminapi.MemberRequest{Op: "list"})
 	return err == nil && a.Self.NoRootLogin
+}
+
+// needsPasswordHeader is a metadata key that package etcd serves.
+const needsPasswordHeader = "synod-needs-password"
+
+// checkUserHasPassword refuses `user passwd` for a user who was added with --no-password. Like etcd,
+// the cluster would acknowledge the change, and ignore it.
+func (f *ctlFlags) checkUserHasPassword(c *cobra.Command, args []string) error {
+	if len(args) != 1 {
+		return nil // etcdctl reports that
+	}
+	client, err := f.newClient(c.Flags())
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	ctx := metadata.AppendToOutgoingContext(context.Background(), needsPasswordHeader, "true")
+	_, err = client.UserGet(ctx, args[0])
+	switch {
+	case status.Code(err) == codes.FailedPrecondition: // the client converts etcd's own errors
+		return cli.Failed(fmt.Errorf(
+			"nothing was changed: %s was added with --no-password, and cannot get one; note its roles with `synod ctl user get %[1]s`, run `synod ctl user delete %[1]s` and `synod ctl user add %[1]s`, and grant the roles again%s",
+			cli.ShellQuote(args[0]), rootAdvice(args[0])))
+	case err != nil:
+		return requestFailed(err)
+	}
+	return nil
+}
+
+// rootAdvice returns the end of a message that suggests deleting a user.
+func rootAdvice(user string) string {
+	if user != "root" {
+		return ""
+	}
+	return "; root cannot be deleted while authentication is enabled, so in that case add another user with a password and the role root"
 }

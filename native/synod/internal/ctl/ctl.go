@@ -2,7 +2,7 @@ package ctl
 
 import (
 	"fmt"
-	"slices"
+	"os"
 	"strings"
 	"sync"
 
@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3/command"
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 
-	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -73,7 +72,7 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + 
 	c.AddCommand(command.NewPutCommand(), command.NewGetCommand(), command.NewDelCommand(),
 		command.NewWatchCommand(), command.NewTxnCommand(), compaction, command.NewAlarmCommand(),
 		command.NewDefragCommand(), command.NewEndpointCommand(), command.NewMoveLeaderCommand(),
-		command.NewLeaseCommand(), command.NewMemberCommand(), snapshotCommand(),
+		command.NewLeaseCommand(), command.NewMemberCommand(), command.NewSnapshotCommand(),
 		lockCommand(), command.NewElectCommand(), command.NewAuthCommand(),
 		command.NewUserCommand(), command.NewRoleCommand(), command.NewVersionCommand())
 
@@ -84,35 +83,6 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + 
 	}
 
 	return mount(c)
-}
-
-// snapshotCommand returns etcdctl's command, whose `save` syncs the file but not its name.
-func snapshotCommand() *cobra.Command {
-	c := command.NewSnapshotCommand()
-	if save, _, err := c.Find([]string{"save"}); err == nil {
-		save.PostRunE = func(_ *cobra.Command, args []string) error {
-			return cli.Failed(safefile.Sync(args[0]))
-		}
-	}
-	return c
-}
-
-// lockTTL is the default of `lock --ttl`, in seconds. The client renews its lease after a third of
-// that, and its pings need up to 16 s more to give up on a frozen node.
-const lockTTL = "30"
-
-func lockCommand() *cobra.Command {
-	c := command.NewLockCommand()
-	c.Long = `Acquire a lock, and hold it until the given command ends, or else until interrupted.
-
-The command keeps running if the lock is lost, as after a pause or a network failure that outlasts
---ttl. To fence its writes, use the token in its variable ETCD_LOCK_REV.`
-	c.Example = "  synod ctl lock nightly -- ./report.sh --full"
-	ttl := c.Flag("ttl")
-	ttl.Usage = "`SECONDS` until a silent holder loses the lock; with less than the default, one frozen node can cause that"
-	ttl.DefValue = lockTTL
-	_ = ttl.Value.Set(lockTTL) // it is a valid number
-	return c
 }
 
 // KeyCommands returns `synod put`, `get`, `del` and `watch`.
@@ -169,16 +139,7 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 
 	if run := c.Run; run != nil {
 		c.Run, c.RunE = nil, func(c *cobra.Command, args []string) error {
-			detached, err := f.detach(c)
-			if err != nil {
-				return err
-			}
-			if err := f.checkNewPassword(c, args); err != nil {
-				return &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
-			}
-			warnOfIgnoredArguments(c, args)
-			run(detached, args) // it exits the process if it fails
-			return nil
+			return f.run(c, args, run)
 		}
 		return
 	}
@@ -194,13 +155,46 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 	}
 }
 
-// warnOfIgnoredArguments reports the arguments that etcdctl drops silently, such as the second word
-// of an unquoted value. They are not an error, because scripts for etcdctl must keep working.
-func warnOfIgnoredArguments(c *cobra.Command, args []string) {
-	takesKey := c.Parent() == c.Root() || c.Parent().Name() == "ctl"
-	if takesKey && slices.Contains([]string{"put", "get", "del"}, c.Name()) && len(args) > 2 {
-		fmt.Fprintf(c.ErrOrStderr(),
-			"synod: warning: %s uses only its first two arguments, but got %d; put quotes around a key or value that contains spaces\n",
-			c.Name(), len(args))
+// run checks a command line, and then runs etcdctl's function for it, or a replacement.
+func (f *ctlFlags) run(c *cobra.Command, args []string,
+	etcdctl func(*cobra.Command, []string)) error {
+	if err := checkArguments(c, args); err != nil {
+		return badArgs(err)
 	}
+	detached, err := f.detach(c)
+	if err != nil {
+		return err
+	}
+	if err := f.checkNewPassword(c, args); err != nil {
+		return badArgs(err)
+	}
+
+	switch etcdctlName(c) {
+	case "lock":
+		return f.runLock(detached, args)
+	case "snapshot save":
+		return f.runSnapshotSave(detached, args)
+	case "user passwd":
+		err = f.checkUserHasPassword(detached, args)
+	case "txn":
+		err = cli.Failed(checkTxnInput())
+	}
+	if err == nil {
+		etcdctl(detached, args) // it exits the process if it fails
+	}
+	return err
+}
+
+// etcdctlName returns the name of a command in etcdctl, such as "user add".
+func etcdctlName(c *cobra.Command) string {
+	return strings.TrimPrefix(strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), "ctl ")
+}
+
+// badArgs wraps err with etcdctl's exit code for an invalid argument.
+func badArgs(err error) error { return &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err} }
+
+// requestFailed prints the error of a request as etcdctl does, and returns etcdctl's exit code.
+func requestFailed(err error) error {
+	fmt.Fprintln(os.Stderr, "Error:", err)
+	return &cli.Exit{Code: cobrautl.ExitError}
 }

@@ -34,6 +34,11 @@ type ctlFlags struct {
 	format                       string
 	dialTimeout, commandTimeout  time.Duration
 	debug, plaintext, skipVerify bool
+
+	keepAliveTime, keepAliveTimeout   time.Duration
+	maxRequestBytes, maxResponseBytes int
+	discoveryDomain, discoveryName    string
+	insecureDiscovery                 bool
 }
 
 func newCtlFlags() *ctlFlags {
@@ -41,14 +46,14 @@ func newCtlFlags() *ctlFlags {
 	f := &ctlFlags{global: flags}
 	f.connection.Endpoints.Appends = true
 	// These flags are rarely needed, so the help leaves them out.
-	flags.Duration("keepalive-time", 2*time.Second, "")
-	flags.Duration("keepalive-timeout", 6*time.Second, "")
-	flags.Int("max-recv-bytes", 0, "")
+	flags.DurationVar(&f.keepAliveTime, "keepalive-time", 2*time.Second, "")
+	flags.DurationVar(&f.keepAliveTimeout, "keepalive-timeout", 6*time.Second, "")
+	flags.IntVar(&f.maxResponseBytes, "max-recv-bytes", 0, "")
 	flags.BoolVar(&f.plaintext, "insecure-transport", true, "")
 	flags.BoolVar(&f.skipVerify, "insecure-skip-tls-verify", false, "")
-	flags.Bool("insecure-discovery", true, "")
-	flags.StringP("discovery-srv", "d", "", "")
-	flags.String("discovery-srv-name", "", "")
+	flags.BoolVar(&f.insecureDiscovery, "insecure-discovery", true, "")
+	flags.StringVarP(&f.discoveryDomain, "discovery-srv", "d", "", "")
+	flags.StringVar(&f.discoveryName, "discovery-srv-name", "", "")
 	flags.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true })
 
 	flags.StringVarP(&f.format, "write-out", "w", "simple",
@@ -58,7 +63,8 @@ func newCtlFlags() *ctlFlags {
 		"keep trying to connect for this `DURATION`")
 	flags.DurationVar(&f.commandTimeout, "command-timeout", 5*time.Second,
 		"give up on a request after this `DURATION`")
-	flags.Int("max-request-bytes", 0, "`SIZE` of the largest request, in bytes (default: 2 MiB)")
+	flags.IntVar(&f.maxRequestBytes, "max-request-bytes", 0,
+		"`SIZE` of the largest request, in bytes (default: 2 MiB)")
 	flags.BoolVar(&f.debug, "debug", false, "print the client's log")
 	return f
 }
@@ -75,7 +81,7 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 		err = f.connection.PromptForPassword()
 	}
 	if err != nil {
-		return nil, &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
+		return nil, badArgs(err)
 	}
 
 	if !f.debug { // the log repeats each error as a long line of JSON
@@ -200,7 +206,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	case c.Name() == "defrag": // unlike a diagnosis, it must reach every node
 		reportLookups(c, cluster.AwaitLookups(c.Context()))
 		return list, nil
-	case c.Parent().Name() == "snapshot": // it refuses a list
+	case c.Parent().Name() == "snapshot": // the node that confirms its state must also send it
 		return []string{node.Endpoint}, nil
 	}
 

@@ -10,13 +10,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 )
 
 // This file keeps etcdctl from setting another password than the one on standard input. With
 // --interactive=false, it reads only the first word, and ignores errors. Its prompt trims the line.
 
-// maxLineBytes exceeds the longest password, and lets three lines fit into any pipe.
+// maxLineBytes exceeds the longest password, and lets two lines fit into any pipe.
 const maxLineBytes = 1024
 
 // byteOrderMark begins a file that Windows has saved as "UTF-8 with BOM".
@@ -56,27 +57,32 @@ func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 
-	numLines := 1
+	lines := password + "\n"
 	if prompts {
-		numLines++ // the confirmation
-	}
-	if name, own := f.connection.UserAndPassword(); name != "" && own == "" {
-		numLines++ // the password of --user
-	}
-	lines := []string{password}
-	for len(lines) < numLines {
-		line, err := readLine(os.Stdin)
+		confirmation, err := readLine(os.Stdin)
 		if err != nil {
 			return err
 		}
-		lines = append(lines, line)
+		lines += strings.TrimPrefix(confirmation, byteOrderMark) + "\n" // it may be the same file
 	}
-	// The confirmation may come from the same file. A login's password stays as it is, because an
-	// earlier release may have stored it with the mark.
-	if prompts {
-		lines[1] = strings.TrimPrefix(lines[1], byteOrderMark)
+	if err := f.readLoginPassword(c.Flags()); err != nil {
+		return err
 	}
-	return replaceStdin(strings.Join(lines, "\n") + "\n")
+	return replaceStdin(lines)
+}
+
+// readLoginPassword takes the password of --user from standard input, unless it is known. A byte
+// order mark stays, because an earlier release may have stored the password with it.
+func (f *ctlFlags) readLoginPassword(flags *pflag.FlagSet) error {
+	name, password := f.connection.UserAndPassword()
+	if name == "" || password != "" || strings.Contains(f.connection.User, ":") {
+		return nil
+	}
+	password, err := readLine(os.Stdin)
+	if err != nil {
+		return fmt.Errorf("reading the password of --user: %w", err)
+	}
+	return flags.Set("password", password)
 }
 
 // cleanPasswordArgument drops a byte order mark from a new password on the command line, as in

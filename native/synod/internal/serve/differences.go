@@ -1,17 +1,43 @@
 package serve
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 )
 
+// checkNotEtcdDirectory refuses a first start in etcd's data directory. The node would serve an empty
+// store, without users, to clients that expect their data.
+func checkNotEtcdDirectory(dir string) error {
+	if !holdsEtcdData(dir) || !holdsNoData(dir) {
+		return nil
+	}
+	return fmt.Errorf(
+		"--data-dir %s holds the data of etcd, which this node cannot read; to migrate it, run `etcdctl snapshot save FILE` against etcd and then `synod restore FILE --data-dir NEW_DIR`; for a node that joins a cluster or starts empty, choose another directory",
+		dir)
+}
+
+// holdsEtcdData reports whether etcd has used a directory. It may keep its log elsewhere, and its
+// subdirectory may be closed to this user.
+func holdsEtcdData(dir string) bool {
+	return slices.ContainsFunc([]string{"snap", "wal"}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, "member", name))
+		if errors.Is(err, fs.ErrPermission) {
+			_, err = os.Stat(filepath.Join(dir, "member"))
+		}
+		return err == nil
+	})
+}
+
 // etcdCompatibilityWarnings returns a warning for each setting that would surprise someone who has
 // copied it from an etcd configuration. native/docs/reference/etcd-flags.md lists them.
 func (f *serveFlags) etcdCompatibilityWarnings(ports []listenPort) (warnings []string) {
 	warn := func(text string) { warnings = append(warnings, text) }
-	if _, err := os.Stat(filepath.Join(f.dataDir, "member", "snap", "db")); err == nil {
+	if holdsEtcdData(f.dataDir) { // next to the node's own, or it would not have got this far
 		warn("--data-dir holds the data of etcd, which this node does not read; to migrate it, use `synod restore` with a new directory")
 	}
 	hasCA := f.tls.clientFiles.CA != ""

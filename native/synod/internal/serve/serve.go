@@ -300,6 +300,9 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if p.node, err = f.nodeConfig(); err != nil {
 		return nil, err
 	}
+	if err := checkNotEtcdDirectory(f.dataDir); err != nil {
+		return nil, err
+	}
 	p.record = f.record
 	if err := p.record.prepareStart(&p.node, p.log); err != nil {
 		return nil, err

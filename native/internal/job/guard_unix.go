@@ -1,0 +1,228 @@
+//go:build unix
+
+package job
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// guardName is the guard's argument 0. It lacks the program's name, so that `pkill synod` does
+	// not remove the guard together with the process that it guards against.
+	guardName = "lock-guard"
+	// echoWindow is the time within which the guard and its parent receive a signal for their group.
+	echoWindow = 100 * time.Millisecond
+	// leftoverDelay is how long processes may take to end by themselves after the command, as a
+	// filter of its output does. They then get SIGTERM, and leftoverGrace later SIGKILL.
+	leftoverDelay = time.Second
+	leftoverGrace = 5 * time.Second
+	// pollInterval is the time between two looks at processes that should be ending.
+	pollInterval = 20 * time.Millisecond
+	// exitCodeAfterSignal is etcdctl's exit code for a command that a signal has ended.
+	exitCodeAfterSignal = 255
+)
+
+// RunIfGuard does not return if Start has created this process. A program that uses Start must call
+// it first thing in main.
+func RunIfGuard() {
+	if len(os.Args) < 3 || os.Args[0] != guardName {
+		return
+	}
+	code, err := runGuard(os.Args[1], os.Args[2:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "Error:", err) // as etcdctl puts it
+	}
+	os.Exit(code)
+}
+
+// A guard is the parent of the command.
+type guard struct {
+	family
+	command     int                          // its process ID
+	orders      chan byte                    // closed when the parent ends, or kills the job
+	received    map[syscall.Signal]time.Time // when the guard itself last got each signal
+	terminating bool
+}
+
+func runGuard(descriptor string, args []string) (exitCode int, err error) {
+	fd, err := strconv.Atoi(descriptor)
+	if err != nil {
+		return 1, err
+	}
+	syscall.CloseOnExec(fd)
+	g := &guard{
+		orders:   make(chan byte),
+		received: map[syscall.Signal]time.Time{},
+	}
+	go g.readOrders(os.NewFile(uintptr(fd), "orders"))
+
+	signals := make(chan os.Signal, 16)
+	Notify(signals)
+	if err := g.start(args); err != nil {
+		return 1, err
+	}
+
+	status := g.supervise(signals)
+	g.endLeftovers()
+	switch {
+	case g.terminating: // the parent explains why
+		return exitCodeAfterSignal, nil
+	case status.Signaled():
+		return exitCodeAfterSignal, fmt.Errorf("signal: %v", status.Signal())
+	case status.ExitStatus() != 0:
+		return status.ExitStatus(), fmt.Errorf("exit status %d", status.ExitStatus())
+	}
+	return 0, nil
+}
+
+func (g *guard) readOrders(pipe *os.File) {
+	defer close(g.orders)
+	for in := bufio.NewReader(pipe); ; {
+		order, err := in.ReadByte()
+		if err != nil {
+			return
+		}
+		g.orders <- order
+	}
+}
+
+func (g *guard) start(args []string) error {
+	if err := adoptOrphans(); err != nil {
+		return err
+	}
+	c := exec.Command(args[0], args[1:]...)
+	c.Stdin = os.Stdin
+	c.Stdout = os.Stdout
+	c.Stderr = os.Stderr
+	c.SysProcAttr = dieWithParent()
+	runtime.LockOSThread() // for that attribute, the parent is this thread
+	if err := c.Start(); err != nil {
+		return err
+	}
+	g.command = c.Process.Pid
+	return nil
+}
+
+// supervise carries out orders until the command has ended.
+func (g *guard) supervise(signals <-chan os.Signal) syscall.WaitStatus {
+	ended := make(chan syscall.WaitStatus, 1)
+	go g.reap(ended)
+
+	due := make(chan syscall.Signal)
+	census := time.Tick(censusInterval)
+	for {
+		select {
+		case status := <-ended:
+			return status
+		case <-census:
+			g.members()
+		case s := <-signals:
+			g.received[s.(syscall.Signal)] = time.Now()
+		case s := <-due:
+			g.passOn(s)
+		case order, open := <-g.orders:
+			if open && order != terminateOrder {
+				time.AfterFunc(echoWindow, func() { due <- syscall.Signal(order) })
+			} else {
+				g.stop(open)
+			}
+		}
+	}
+}
+
+// reap collects the command and all adopted processes, and reports the status of the command.
+func (g *guard) reap(ended chan<- syscall.WaitStatus) {
+	for {
+		var status syscall.WaitStatus
+		switch pid, err := syscall.Wait4(-1, &status, 0, nil); {
+		case pid == g.command:
+			ended <- status
+		case err == syscall.ECHILD:
+			return
+		}
+	}
+}
+
+// stop sends SIGTERM to all processes if graceful is true, and kills them otherwise.
+func (g *guard) stop(graceful bool) {
+	g.terminating = true
+	if graceful {
+		signalAll(g.members(), syscall.SIGTERM)
+		return
+	}
+	g.orders = nil // the channel is closed
+	g.kill()
+}
+
+// passOn delivers a signal that the parent has received.
+func (g *guard) passOn(s syscall.Signal) {
+	group, err := unix.Getpgid(g.command)
+	if err != nil {
+		return // the command has just ended
+	}
+
+	// Ctrl-C reaches the whole group. Many programs take a second one as an order to skip their
+	// cleanup, so it must not be repeated.
+	ownGroup, _ := unix.Getpgid(0) // this cannot fail for the caller
+	if group == ownGroup && time.Since(g.received[s]) < 2*echoWindow {
+		return
+	}
+
+	// A shell acts on a request to end only once its current child has ended, so the children get
+	// such a signal too, as at a terminal. Other signals mean something only to the command.
+	asksToEnd := s == syscall.SIGINT || s == syscall.SIGTERM || s == syscall.SIGQUIT
+	signalAll(slices.DeleteFunc(g.members(), func(p process) bool {
+		return p.id != g.command && (!asksToEnd || p.group != group)
+	}), s)
+}
+
+// endLeftovers returns once the processes that the command has left behind are gone.
+func (g *guard) endLeftovers() {
+	if g.awaitLeftovers(leftoverDelay) {
+		return
+	}
+	if !g.terminating {
+		signalAll(g.leftovers(), syscall.SIGTERM)
+		defer fmt.Fprintln(os.Stderr,
+			"synod: stopped the processes that the command left running; let it wait for them, or start a daemon with setsid")
+	}
+	if !g.awaitLeftovers(leftoverGrace) {
+		killAll(g.leftovers)
+	}
+}
+
+// leftovers returns the processes that must end with the command. A daemon has a session of its own,
+// and starting it may have been the purpose of a command that was allowed to finish.
+func (g *guard) leftovers() []process {
+	ownSession, _ := unix.Getsid(0) // this cannot fail for the caller
+	return slices.DeleteFunc(g.members(), func(p process) bool {
+		session, err := unix.Getsid(p.id)
+		return !g.terminating && err == nil && session != ownSession
+	})
+}
+
+// awaitLeftovers reports whether all leftovers have ended within a limit.
+func (g *guard) awaitLeftovers(limit time.Duration) bool {
+	for timeout := time.After(limit); len(g.leftovers()) > 0; {
+		select {
+		case <-timeout:
+			return false
+		case <-time.After(pollInterval):
+		case order, open := <-g.orders:
+			if !open || order == terminateOrder {
+				g.stop(open)
+			}
+		}
+	}
+	return true
+}

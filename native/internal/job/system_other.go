@@ -1,0 +1,20 @@
+//go:build unix && !linux
+
+package job
+
+import (
+	"os"
+	"syscall"
+	"time"
+)
+
+// censusInterval is the time between two searches for new descendants.
+const censusInterval = 100 * time.Millisecond
+
+func ownProgram() (string, error) { return os.Executable() }
+
+// adoptOrphans does nothing, because only Linux offers that.
+func adoptOrphans() error { return nil }
+
+// dieWithParent returns no attributes, because only Linux offers that.
+func dieWithParent() *syscall.SysProcAttr { return nil }

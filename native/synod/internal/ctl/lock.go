@@ -1,0 +1,205 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/etcdctl/v3/ctlv3/command"
+	"go.etcd.io/etcd/pkg/v3/cobrautl"
+
+	"github.com/synodlab/synod/native/internal/job"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// This file implements `synod ctl lock`. etcdctl's version ignores the lock while its command runs.
+
+// lockTTL is the default of `lock --ttl`, in seconds. The client's pings need up to 16 s to give up
+// on a frozen node.
+const lockTTL = 30
+
+var errNotRenewed = errors.New(
+	"the cluster did not renew its lease in time; check `synod status`, or allow for longer outages with --ttl")
+
+// RunIfGuard does not return if `synod ctl lock` has started this process to guard its command.
+func RunIfGuard() { job.RunIfGuard() }
+
+func lockCommand() *cobra.Command {
+	c := command.NewLockCommand()
+	c.Long = `Acquire a lock, and hold it until the given command ends, or else until interrupted.
+
+The command gets standard input and signals, and its exit code is passed on. If the cluster cannot
+be reached for most of --ttl, the command and its children get SIGTERM, and then SIGKILL before the
+lock can expire. They are killed at once if the lock is taken away or synod is killed. After losing
+the lock, synod exits with 1.
+
+A paused machine cannot stop its command in time. To fence the command's writes, use the token in
+its variable ETCD_LOCK_REV. ETCD_LOCK_KEY holds the lock's key.`
+	c.Example = "  synod ctl lock nightly -- ./report.sh --full"
+	ttl := c.Flag("ttl")
+	ttl.Usage = "`SECONDS` until a holder that cannot reach the cluster loses the lock"
+	ttl.DefValue = strconv.Itoa(lockTTL)
+	_ = ttl.Value.Set(ttl.DefValue) // it is a valid number
+	return c
+}
+
+func (f *ctlFlags) runLock(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return badArgs(errors.New("lock takes the name of a lock, and optionally a command to run"))
+	}
+	hex, _ := c.Flags().GetBool("hex") // newCtlFlags has defined it
+	printer := command.NewPrinter(f.format, hex)
+	if printer == nil {
+		return &cli.Exit{Code: cobrautl.ExitBadFeature, Err: errors.New("unsupported output format")}
+	}
+	ttl, _ := c.Flags().GetInt("ttl") // lockCommand has defined it
+	if ttl <= 0 {
+		ttl = lockTTL // as in etcd's client, this asks for a default
+	}
+
+	client, err := f.newClient(c.Flags())
+	if err != nil {
+		return err
+	}
+	m, err := newMutex(context.Background(), client, args[0], ttl)
+	if err != nil {
+		return requestFailed(err)
+	}
+
+	h := &holder{
+		mutex:   m,
+		name:    args[0],
+		timeout: commandTimeout(c.Flags()),
+		signals: make(chan os.Signal, 16),
+	}
+	job.Notify(h.signals)
+	if err := m.acquire(h.signals); err != nil {
+		_ = m.withdraw(h.timeout) // otherwise the lease expires
+		return requestFailed(err)
+	}
+
+	if len(args) > 1 {
+		return h.runCommand(args[1:])
+	}
+	return h.holdUntilSignal(printer.Get)
+}
+
+// A holder is a run of `synod ctl lock` that has acquired its lock.
+type holder struct {
+	*mutex
+	name    string
+	timeout time.Duration // for releasing the lock
+	signals chan os.Signal
+}
+
+// terminateMargin is how long before the lock can expire the command gets SIGTERM.
+func (h *holder) terminateMargin() time.Duration { return min(h.ttl/8, 10*time.Second) }
+
+// killMargin is how long before the lock can expire the command gets SIGKILL.
+func (h *holder) killMargin() time.Duration { return h.terminateMargin() / 4 }
+
+// await calls onSignal for each signal, until done is closed. It returns early, with the reason, if
+// the lock is lost or is about to expire.
+func (h *holder) await(done <-chan struct{}, onSignal func(os.Signal)) error {
+	for {
+		safeFor := h.remaining() - h.terminateMargin()
+		if safeFor <= 0 {
+			return errNotRenewed
+		}
+		select {
+		case <-done:
+			return nil
+		case <-h.valid.Done():
+			return context.Cause(h.valid)
+		case s := <-h.signals:
+			onSignal(s)
+		case <-time.After(safeFor):
+		}
+	}
+}
+
+func (h *holder) runCommand(args []string) error {
+	// The last value of a variable counts, so these replace those of an enclosing lock.
+	env := append(os.Environ(), "ETCD_LOCK_KEY="+h.Key(),
+		fmt.Sprint("ETCD_LOCK_REV=", h.Header().Revision))
+	j, err := job.Start(args, env)
+	if err != nil {
+		return errors.Join(cli.Failed(err), h.unlock())
+	}
+
+	var result error
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		code, err := j.Wait()
+		result = cli.Failed(err)
+		if code != 0 {
+			result = &cli.Exit{Code: code}
+		}
+	}()
+
+	if cause := h.await(ended, j.Signal); cause != nil {
+		h.stop(j, ended)
+		return cli.Failed(fmt.Errorf("lost the lock %q and stopped the command, because %w", h.name,
+			cause))
+	}
+	if err := h.unlock(); err != nil {
+		return err
+	}
+	return result
+}
+
+// stop ends a job before the lock can expire. If the lock is gone already, the next holder may be
+// running, so the job gets no time to clean up.
+func (h *holder) stop(j *job.Job, ended <-chan struct{}) {
+	if grace := h.remaining() - h.killMargin(); grace > 0 && h.valid.Err() == nil {
+		j.Terminate()
+		select {
+		case <-ended:
+		case <-h.valid.Done():
+		case <-time.After(grace):
+		}
+	}
+	j.Kill()
+	<-ended
+}
+
+// holdUntilSignal prints the lock's key, and keeps the lock for a caller that does the work itself.
+func (h *holder) holdUntilSignal(show func(clientv3.GetResponse)) error {
+	ctx, interrupt := context.WithCancel(context.Background())
+	defer interrupt()
+
+	// The read must not delay the end, because the caller learns of a loss only from that.
+	go func() {
+		for again := true; again; again = sleep(h.valid, retryInterval) {
+			if got, err := h.client.Get(h.valid, h.Key()); err == nil && len(got.Kvs) > 0 {
+				show(*got)
+				return
+			}
+		}
+	}()
+
+	if cause := h.await(ctx.Done(), func(os.Signal) { interrupt() }); cause != nil {
+		return cli.Failed(fmt.Errorf("lost the lock %q, because %w", h.name, cause))
+	}
+	return h.unlock()
+}
+
+// unlock releases the lock. It fails only if the lock turns out to have been lost, because the work
+// is done even if the cluster does not answer.
+func (h *holder) unlock() error {
+	err := h.release(h.timeout)
+	if errors.Is(err, errKeyDeleted) {
+		return cli.Failed(fmt.Errorf("lost the lock %q before releasing it, because %w", h.name, err))
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "synod: could not release the lock %q, which will expire by itself: %v\n",
+			h.name, err)
+	}
+	return nil
+}
