@@ -175,15 +175,14 @@ func TestOnlyANewInstallationCompactsAndReplacesDisks(t *testing.T) {
 	r.bootDebian(1)
 	r.runInNamespaces(1, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(1)))
 	const (
-		on      = "SYNOD_AUTO_COMPACTION_RETENTION=24h\nSYNOD_AUTO_REPLACE=5m\n"
+		on      = "SYNOD_AUTO_COMPACTION_RETENTION_DEFAULT=24h\nSYNOD_AUTO_REPLACE_DEFAULT=5m\n"
 		install = "dpkg -i 99.0.0.deb"
 	)
 	for _, step := range []struct{ commands, settings string }{
 		{install, on},
-		{"dpkg -i 0.4.0.deb", on}, // a downgraded node starts, and still compacts
+		{"dpkg -i 0.4.0.deb", on}, // a downgraded node still starts
 		{install, on},
 		{"dpkg --remove synod; " + install, on},
-		{"echo SYNOD_AUTO_REPLACE=0 >>/etc/default/synod", strings.Replace(on, "5m", "0", 1)},
 		{"dpkg --purge synod; " + install, ""}, // the data is still there
 		{"dpkg --purge synod; rm -r /var/lib/synod; dpkg -i 0.4.0.deb", ""},
 		// Without any data, only dpkg knows that these are not new installations.

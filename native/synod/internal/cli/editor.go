@@ -14,8 +14,8 @@ import (
 	"github.com/synodlab/synod/native/internal/safefile"
 )
 
-// An Editor changes some of a folder's settings, and keeps the others and the comments. It ignores
-// changes to settings that the file does not have.
+// An Editor changes some of a folder's settings, and keeps the others and the comments. Only Set
+// adds a setting that the file does not have.
 type Editor struct{ mapping *yaml.Node }
 
 // EditSettings lets change edit the settings of a folder, and saves the result.
@@ -75,6 +75,16 @@ func (e Editor) EditList(name string, change func(items []string) []string) {
 		}
 		list.Content = list.Content[:len(items)]
 	}
+}
+
+// Set gives a setting a single value.
+func (e Editor) Set(name, value string) {
+	if e.index(name) < 0 {
+		key := &yaml.Node{Kind: yaml.ScalarNode, Value: name}
+		e.mapping.Content = append(e.mapping.Content, key, new(yaml.Node))
+	}
+	node := e.mapping.Content[e.index(name)+1]
+	*node = yaml.Node{Kind: yaml.ScalarNode, Value: value, LineComment: node.LineComment}
 }
 
 // Delete removes a setting and its comment.

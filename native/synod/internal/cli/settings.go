@@ -218,13 +218,19 @@ func Settings(root *cobra.Command) (names []string) {
 // SYNOD_FLAGS.
 var nonFlagEnvPattern = regexp.MustCompile(`^SYNOD_(FLAGS|SERVICE_.*|PORT|PORT_\d+_.*)$`)
 
+// PackageDefaults maps the variables in which the Debian package passes its defaults to their flags.
+var PackageDefaults = map[string]string{
+	"SYNOD_AUTO_COMPACTION_RETENTION_DEFAULT": RetentionFlag,
+	"SYNOD_AUTO_REPLACE_DEFAULT":              "auto-replace",
+}
+
 // unknownEnvVars returns the names of the SYNOD_ variables that match no known flag.
 func unknownEnvVars(environment, known []string) (names []string) {
 	for _, pair := range environment {
 		name, value, _ := strings.Cut(pair, "=")
 		if value == "" || len(name) <= len(envVarPrefix) ||
 			!strings.EqualFold(name[:len(envVarPrefix)], envVarPrefix) ||
-			nonFlagEnvPattern.MatchString(name) {
+			nonFlagEnvPattern.MatchString(name) || PackageDefaults[name] != "" {
 			continue
 		}
 		if !slices.ContainsFunc(known, func(f string) bool { return envVarName(f) == name }) {

@@ -34,9 +34,12 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 			f.folder)
 	}
 
-	// The Debian package sets variables for these two, which an operator who edits the folder may
-	// not know about.
-	for _, name := range []string{"auto-compaction-retention", "auto-replace"} {
+	if err := f.applyPackageDefaults(flags); err != nil {
+		return err
+	}
+	// A Debian package up to release 0.12 has left variables for these two, which an operator who
+	// edits the folder may not know about.
+	for _, name := range []string{cli.RetentionFlag, "auto-replace"} {
 		flag := flags.Lookup(name)
 		for place, value := range cli.Overridden(flag) {
 			if f.folder != "" && canonical(value) != canonical(flag.Value.String()) {

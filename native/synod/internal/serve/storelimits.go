@@ -2,9 +2,7 @@ package serve
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -35,9 +33,9 @@ func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
 		"maximum `NUMBER` of comparisons, and of operations in each branch, that this node accepts in a transaction, up to 1048576")
 	flags.DurationVar(&f.maxWriteWork, "max-write-work", time.Second,
 		"refuse a write if every node would spend more than this `DURATION` reading keys for it, or if its response would not fit in this node's memory; 0 lifts both limits")
-	flags.StringVar(&f.compactionMode, "auto-compaction-mode", "periodic",
+	flags.StringVar(&f.compactionMode, cli.RetentionModeFlag, cli.PeriodicMode,
 		"`MODE` of --auto-compaction-retention: periodic for a duration, or revision for a number of revisions")
-	flags.StringVar(&f.historyRetention, "auto-compaction-retention", "0",
+	flags.StringVar(&f.historyRetention, cli.RetentionFlag, "0",
 		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number of hours (of revisions in revision mode); 0 disables this regular compaction")
 	flags.DurationVar(&f.historyMinimum, "auto-compaction-minimum", 0,
 		"above 95% of the quota, compact the oldest history until the store is below 80%, but keep at least this `DURATION` of it; 0 turns this off, so writes stop instead")
@@ -76,32 +74,8 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 	}
 	c.KeepAtLeast = f.historyMinimum
 
-	count, err := strconv.ParseInt(f.historyRetention, 10, 64)
-	kept, notTime := time.ParseDuration(f.historyRetention)
-	switch f.compactionMode {
-	case "revision":
-		if err != nil || count < 0 {
-			return fmt.Errorf(
-				"--auto-compaction-retention %q: must be a number of revisions, because --auto-compaction-mode is revision",
-				f.historyRetention)
-		}
-		c.KeepRevisions = count
-	case "periodic":
-		const most = 100 * 365 * 24
-		if err == nil && count <= most {
-			kept = time.Duration(count) * time.Hour
-			notTime = nil
-		}
-		if notTime != nil || (kept != 0 && kept < time.Second) || kept > most*time.Hour {
-			return fmt.Errorf(
-				"--auto-compaction-retention %q: must be a number of hours, or a duration like 72h of one second or more",
-				f.historyRetention)
-		}
-		c.KeepFor = kept
-	default:
-		return errors.New("--auto-compaction-mode " + strconv.Quote(f.compactionMode) +
-			": must be periodic or revision")
-	}
-
-	return nil
+	kept, err := cli.ParseRetention(f.compactionMode, f.historyRetention)
+	c.KeepFor = kept.Period
+	c.KeepRevisions = kept.Revisions
+	return err
 }

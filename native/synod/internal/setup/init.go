@@ -27,6 +27,7 @@ const minimumFlag = "auto-compaction-minimum"
 // A plan describes one run of `synod init`. The templates use its exported names.
 type plan struct {
 	HistoryMinimum string // the nodes' auto-compaction-minimum, or "" for none
+	Retention      retention
 	Cluster        string
 	Add, Restore   bool
 	Admin          string   // the path of the administrator's folder
@@ -41,7 +42,7 @@ type plan struct {
 
 // Command returns `synod init`.
 func Command() *cobra.Command {
-	var p plan
+	p := plan{Retention: defaultRetention}
 	c := &cobra.Command{
 		Use:   "init HOST...",
 		Short: "Prepare a cluster with TLS: a folder for each node, and one for you",
@@ -60,12 +61,13 @@ several nodes on it, with the ports 2379, 2479, 2579 and so on.
 
 The nodes keep a day of history, or as little as ten minutes if it would fill their quota. They
 replace a lost disk after five minutes. To change that, edit synod.yaml in their folders.
+Change the history in admin too, which passes it on to later nodes.
 The certificates are valid for a year; see 'synod cert --help'.
 
 Later, --add, --move, --rebuild and --restore take the CA, the revocation list and the addresses
 from the folder admin, and say what to copy where. In existing settings, they change only
-addresses, and they never touch data. They update admin even with --dir, so for a drill, copy admin
-into another directory first, and name the copy with --config.`,
+addresses and the history to keep, and they never touch data. They update admin even with --dir, so
+for a drill, copy admin into another directory first, and name the copy with --config.`,
 		Example: `  synod init 10.0.0.1 10.0.0.2 10.0.0.3
   synod init localhost localhost localhost
   synod init --cluster prod db1.example:4000 db2.example:4000 '[2001:db8::3]:4000'
@@ -203,7 +205,7 @@ func (p *plan) readAdmin(isSet func(flag string) bool) error {
 	p.Cluster = settings["cluster"]
 	p.Old = members
 	p.HistoryMinimum = settings[minimumFlag]
-	return p.checkMinimum()
+	return cmp.Or(p.checkMinimum(), p.findRetention(settings))
 }
 
 // checkMinimum validates p.HistoryMinimum, and clears it if it turns the setting off.

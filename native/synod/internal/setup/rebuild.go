@@ -202,6 +202,9 @@ func (p *plan) rewriteNode(m member) error {
 	if err := moveInSettings(dir, m); err != nil {
 		return err
 	}
+	if err := p.updateRetention(dir); err != nil {
+		return err
+	}
 	return cli.EditSettings(dir, func(e cli.Editor) {
 		replaceMembers(e, p.All())
 		if p.HistoryMinimum == "" {

@@ -16,6 +16,7 @@ key: root.key
 # `synod init` gives these settings to later nodes, and updates both lists in this file.
 # When you remove a node, delete it from the lists yourself.
 cluster: {{printf "%q" .Cluster}}
+auto-compaction-retention: {{.Retention.Value}}
 {{- with .HistoryMinimum}}
 auto-compaction-minimum: {{.}}
 {{- end}}

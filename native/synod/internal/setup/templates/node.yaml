@@ -45,10 +45,12 @@ client-cert-auth: true
 cert-file: {{.Name}}.crt
 key-file: {{.Name}}.key
 
-# Keep a day of history, and give a lost disk's vote to the node's new disk after five minutes.
-# Use the same values on all nodes. The Debian service has variables for both, so there you must
-# change SYNOD_AUTO_COMPACTION_RETENTION and SYNOD_AUTO_REPLACE in /etc/default/synod too.
-auto-compaction-retention: 24h
+# Keep this much history, and give a lost disk's vote to the node's new disk after five minutes.
+# Use the same values on all nodes. Change the retention in the folder admin too, for later nodes.
+{{- if .Retention.ByRevision}}
+auto-compaction-mode: revision
+{{- end}}
+auto-compaction-retention: {{.Retention.Value}}
 auto-replace: 5m
 {{- with .HistoryMinimum}}
 
