@@ -116,8 +116,12 @@ func removeLeftovers(path string) {
 }
 
 // WriteOutput is like os.WriteFile, for a report that the user can ask for again. It is not atomic,
-// because the path may name a pipe, a device or a link.
+// because the path may name a pipe, a device or a link. An existing file loses the permissions that
+// mode lacks, so that it does not expose a private report.
 func WriteOutput(path string, data []byte, mode fs.FileMode) error {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		_ = os.Chmod(path, info.Mode()&mode) // some file systems have no modes
+	}
 	if err := os.WriteFile(path, data, mode); err != nil {
 		return err
 	}
