@@ -92,8 +92,11 @@ func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 		}
 		n.Health().WriteHealth(w)
 	})
-	mux.Handle("GET "+backup.Path, s.withAuthorization(backup.Handler(n, cfg)))
-	mux.Handle("POST /", s.withAuthorization(adminapi.Handler(adminapi.Engine{Node: n})))
+	protect := func(h http.Handler) http.Handler {
+		return refuseWebPages(s.withAuthorization(h), cfg.Peers[cfg.Node])
+	}
+	mux.Handle("GET "+backup.Path, protect(backup.Handler(n, cfg)))
+	mux.Handle("POST /", protect(adminapi.Handler(adminapi.Engine{Node: n})))
 	s.httpServer.Handler = mux
 	s.logger = cfg.Logger
 	go func() { _ = s.httpServer.Serve(s.listener) }() // it returns when the listener is closed

@@ -134,6 +134,38 @@ func TestBackupDownloadIsLoggedWithItsClient(t *testing.T) {
 	c.eventually(func() bool { return line.Match(testenv.ReadFile(t, log.Name())) })
 }
 
+func TestWebPagesCanNeitherDownloadNorAdministerAGroup(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	l := freeListener(t)
+	c.peers[1] = l.Addr().String()
+	c.adjustConfig = func(c *Config) { c.Listener = l }
+	c.start(1)
+	c.do(1, "first")
+
+	for _, try := range []struct {
+		method, path, host, header string
+		want                       int
+	}{
+		{"GET", backup.Path, "page.example", "Accept", http.StatusForbidden},
+		{"POST", "/", "page.example", "Origin", http.StatusForbidden},
+		{"POST", "/", c.peers[1], "Origin", http.StatusForbidden},
+		{"GET", "/peer", "page.example", "Origin", http.StatusForbidden},
+		{"GET", backup.Path, c.peers[1], "Accept", http.StatusOK},            // curl
+		{"GET", backup.Path, "service.example", "User-Agent", http.StatusOK}, // synod backup
+		{"GET", "/metrics", "service.example", "Accept", http.StatusOK},
+	} {
+		r, err := http.NewRequest(try.method, "http://"+c.peers[1]+try.path, nil)
+		require.NoError(t, err)
+		r.Host = try.host
+		r.Header.Set(try.header, "http://page.example")
+		answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, try.want, answer.StatusCode, try)
+	}
+}
+
 func TestClosedNodeFreesItsPortWhileTheProgramStartsProcesses(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		testenv.Missing(t, "only Linux can shut down a listening socket")

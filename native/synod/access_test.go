@@ -172,8 +172,8 @@ var accessRoutes = []struct {
 	// The handshake between nodes follows; see TestCertificatesIdentifyNodesAndClients.
 	{"wire.PeerPath", "UPGRADE /peer", peerPorts},
 	{"GET wire.PeerPath", "UPGRADE /peer", peerPorts},
-	{"GET backup.Path", "GET /backup", byPort{"rsm": "401 200 200"}},
-	{"POST /", "POST /synod.Members/Ask", byPort{"http": "403 405 405", "rsm": "401 415 415"}},
+	{"GET backup.Path", "GET /backup", byPort{"rsm": "401 200 403"}},
+	{"POST /", "POST /synod.Members/Ask", byPort{"http": "403 405 405", "rsm": "401 415 403"}},
 }
 
 type byPort map[string]string
@@ -185,7 +185,7 @@ var (
 
 	publicAlsoInRSM = byPort{"client": "TLS 200 200", "http": "200 200 200",
 		"metrics": "200 200 200", "rsm": "200 200 200"}
-	gatewayPorts = byPort{"client": "TLS 200 403", "http": "403 405 405", "rsm": "401 415 415"}
+	gatewayPorts = byPort{"client": "TLS 200 403", "http": "403 405 405", "rsm": "401 415 403"}
 	peerPorts    = byPort{"peer": "TLS 101 403", "rsm": "101 101 403"}
 )
 

@@ -434,6 +434,24 @@ func TestInvalidHelloIsRefused(t *testing.T) {
 	require.Equal(t, http.StatusUpgradeRequired, resp.StatusCode)
 }
 
+func TestWebPageCannotConnectAsAPeer(t *testing.T) {
+	b := newNode(t, 1, nil)
+	r, err := http.NewRequest(http.MethodGet, b.srv.URL+PeerPath, nil)
+	require.NoError(t, err)
+	r.Host = "page.example" // as after DNS rebinding
+	r.Header = http.Header{
+		"Origin":                {"http://page.example"},
+		"Connection":            {"Upgrade"},
+		"Upgrade":               {"websocket"},
+		"Sec-Websocket-Version": {"13"},
+		"Sec-Websocket-Key":     {"AAAAAAAAAAAAAAAAAAAAAA=="},
+	}
+	resp, err := b.srv.Client().Do(r)
+	require.NoError(t, err)
+	resp.Body.Close()
+	require.Equal(t, http.StatusForbidden, resp.StatusCode)
+}
+
 func TestSilentPeerIsDisconnected(t *testing.T) {
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.PingEvery, c.Timeout = 20*time.Millisecond, 100*time.Millisecond

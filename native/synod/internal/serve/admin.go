@@ -15,6 +15,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
 	"github.com/synodlab/synod/native/internal/engine/member"
+	"github.com/synodlab/synod/native/internal/engine/request"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -52,8 +53,9 @@ func adminHandler(name string) grpc.MethodHandler {
 // adminBackend adapts a node to adminapi.Backend.
 type adminBackend struct {
 	*node.Node
-	tls    *serverTLS
-	record *recordKeeper
+	tls      *serverTLS
+	record   *recordKeeper
+	peerPort *onDemandPort
 }
 
 func (b adminBackend) View() adminapi.View {
@@ -106,6 +108,14 @@ func (b adminBackend) Keep(ctx context.Context, id paxos.NodeID) error {
 
 func (b adminBackend) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
+	// A new node connects to this one, whereas this one connects to a witness.
+	if c.Op == member.Add && witness == "" {
+		release, err := b.peerPort.holdOpen()
+		if err != nil {
+			return paxos.Governed{}, &request.ChangeError{Why: err.Error()}
+		}
+		defer release()
+	}
 	return b.Node.Change(ctx, node.Change{
 		Op:      node.Op(c.Op),
 		Node:    c.Node,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -105,16 +106,24 @@ flag is invalid.`,
 				f.segmentMiB = int(disk.SegmentBytesFor(f.dataDir) >> 20)
 			}
 			if !c.Flags().Changed("http-kv") {
-				// If the page is reachable from other machines or through a proxy, it must not
-				// allow access to keys unless --http-kv says so.
-				f.serveKVOverHTTP = addressScopeOf(cli.HostOf(f.httpListenAddr)) == scopeLoopback &&
-					len(f.allowedHTTPHosts) == 0
+				f.serveKVOverHTTP = f.pageMayServeKeys()
 			}
 			return f.run(c.Context(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr())
 		},
 	}
 	f.register(c)
 	return c
+}
+
+// pageMayServeKeys returns the default of --http-kv. The page must not open the keys to other machines
+// or to a proxy, nor to the local accounts that the permissions of a Unix socket keep out.
+func (f *serveFlags) pageMayServeKeys() bool {
+	isLocal := addressScopeOf(cli.HostOf(f.httpListenAddr)) == scopeLoopback &&
+		len(f.allowedHTTPHosts) == 0
+	return isLocal && slices.ContainsFunc(f.clientListenAddrs, func(address string) bool {
+		e, _ := cli.ParseEndpoint(address) // parseListenPorts reports an invalid one
+		return e.Network == "tcp"
+	})
 }
 
 func (f *serveFlags) register(c *cobra.Command) {
@@ -139,7 +148,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.StringSliceVar(&f.clientListenAddrs, "client-listen", []string{"127.0.0.1:2379"},
 		"serve clients, health checks and metrics at `HOST:PORT`, or at a comma-separated list of addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and unixs:PATH always do")
 	flags.StringVar(&f.peerListenAddr, "peer-listen", "127.0.0.1:2380",
-		"listen for other nodes at `HOST:PORT`; without this flag, a node that has peers also listens at its address in --peers, if TLS or --insecure allows that and no release up to 0.5 has used its directory")
+		"listen for other nodes at `HOST:PORT`; without this flag, a single node without --peers or peer certificates listens only once you add another, and a node that has peers also listens at its address in --peers, if TLS or --insecure allows that and no release up to 0.5 has used its directory")
 	flags.StringVar(&f.httpListenAddr, "http-listen", "127.0.0.1:2381",
 		"serve the web page, health checks, metrics and /trace at `HOST:PORT`")
 	flags.StringSliceVar(&f.metricsURLs, "listen-metrics-urls", nil,
@@ -159,7 +168,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.StringSliceVar(&f.allowedHTTPHosts, "http-host", nil,
 		"additional host `NAME` under which browsers may open the web page; separate several names with commas")
 	flags.BoolVar(&f.serveKVOverHTTP, "http-kv", false,
-		"allow reading and writing keys through --http-listen, as the web page does (default: on if that is a loopback address and --http-host is not set)")
+		"allow reading and writing keys through --http-listen, as the web page does (default: on if that is a loopback address, --http-host is not set, and --client-listen has more than Unix sockets)")
 
 	flags.DurationVar(&f.electionTimeout, "election", time.Second,
 		"election timeout: the minimum `DURATION` without hearing from the leader before another node tries to lead; raise it if elections happen without a failure")
@@ -308,7 +317,11 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		return nil, err
 	}
 
-	if f.defaultPeerListen {
+	if f.isAlone(&p.node) {
+		at := slices.IndexFunc(p.ports, func(p listenPort) bool { return p.role == peerListener })
+		p.onDemandPeerPort = new(p.ports[at])
+		p.ports = slices.Delete(p.ports, at, at+1)
+	} else if f.defaultPeerListen {
 		p.ports = f.listenAtOwnAddress(p.ports, &p.node)
 	}
 	if f.folder != "" && f.tls.clientAuth && !f.insecure {

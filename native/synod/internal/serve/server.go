@@ -38,7 +38,8 @@ import (
 type serverConfig struct {
 	node                  node.Config
 	ports                 []listenPort
-	httpListenAddr        string // the value of --http-listen
+	onDemandPeerPort      *listenPort // nil if the peer port is among the ports
+	httpListenAddr        string      // the value of --http-listen
 	pprof                 bool
 	requestLimits         etcd.Limits
 	inheritSockets        bool // the parent process has opened the sockets
@@ -68,6 +69,7 @@ type server struct {
 	clientHTTPServer *http.Server // HTTP/1 on the client port, next to gRPC
 	metricsServer    *http.Server // at --listen-metrics-urls
 	ports            []listenPort
+	onDemandPeerPort *onDemandPort // nil if the peer port is among the ports
 	connectionLimits *connectionLimits
 	listenErr        chan error // receives the error of a listener that failed
 	nodeID           paxos.NodeID
@@ -159,7 +161,13 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 	warnOfLoweredQuota(sc.log, sc.node.QuotaBytes, s.node.Status().Quota)
 	s.publishConditions(&sc.tls)
 
+	if port := sc.onDemandPeerPort; port != nil {
+		s.onDemandPeerPort = &onDemandPort{server: s, port: *port}
+	}
 	s.serve(sc)
+	if s.onDemandPeerPort != nil {
+		go s.onDemandPeerPort.follow(ctx)
+	}
 	go s.refuseClientsWhileRemoved(ctx)
 	if files := cmp.Or(sc.tls.clientCerts, sc.tls.peerCerts); files != nil {
 		go files.Watch(s.node.Done())
@@ -250,7 +258,7 @@ func (s *server) serve(p *serverConfig) {
 	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts,
 		etcd.RedirectClients(p.redirectClients),
 		etcd.WatchProgress(p.watchProgressInterval), p.authOptions, p.requestLimits)
-	registerAdminServices(s.grpc, adminBackend{s.node, &p.tls, p.record})
+	registerAdminServices(s.grpc, adminBackend{s.node, &p.tls, p.record, s.onDemandPeerPort})
 
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
@@ -325,8 +333,9 @@ func withPprof(rest http.Handler) http.Handler {
 // startupLine returns the line that a node prints to standard output once it has started.
 func (s *server) startupLine() string {
 	return fmt.Sprintf("node %d of cluster %q: clients %s, peers %s, page %s%s/", s.nodeID,
-		s.clusterName, s.listenAddresses(clientListener), s.listenAddresses(peerListener),
-		s.webUIScheme, s.listenAddresses(webUIListener))
+		s.clusterName, s.listenAddresses(clientListener),
+		cmp.Or(s.listenAddresses(peerListener), "none"), s.webUIScheme,
+		s.listenAddresses(webUIListener))
 }
 
 // waitAndShutDown blocks until ctx is done or the node or a listener fails, and then shuts the
