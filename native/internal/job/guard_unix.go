@@ -20,8 +20,10 @@ const (
 	// guardName is the guard's argument 0. It lacks the program's name, so that `pkill synod` does
 	// not remove the guard together with the process that it guards against.
 	guardName = "lock-guard"
-	// echoWindow is the time within which the guard and its parent receive a signal for their group.
-	echoWindow = 100 * time.Millisecond
+	// A signal for the whole group reaches the guard twice: directly, and as its parent's order. The
+	// first may come up to echoDelay after the second, or up to echoWindow before it.
+	echoDelay  = 100 * time.Millisecond
+	echoWindow = time.Second
 	// leftoverDelay is how long processes may take to end by themselves after the command, as a
 	// filter of its output does. They then get SIGTERM, and leftoverGrace later SIGKILL.
 	leftoverDelay = time.Second
@@ -132,7 +134,7 @@ func (g *guard) supervise(signals <-chan os.Signal) syscall.WaitStatus {
 			g.passOn(s)
 		case order, open := <-g.orders:
 			if open && order != terminateOrder {
-				time.AfterFunc(echoWindow, func() { due <- syscall.Signal(order) })
+				time.AfterFunc(echoDelay, func() { due <- syscall.Signal(order) })
 			} else {
 				g.stop(open)
 			}
@@ -174,7 +176,8 @@ func (g *guard) passOn(s syscall.Signal) {
 	// Ctrl-C reaches the whole group. Many programs take a second one as an order to skip their
 	// cleanup, so it must not be repeated.
 	ownGroup, _ := unix.Getpgid(0) // this cannot fail for the caller
-	if group == ownGroup && time.Since(g.received[s]) < 2*echoWindow {
+	if group == ownGroup && time.Since(g.received[s]) < echoDelay+echoWindow {
+		delete(g.received, s)
 		return
 	}
 
