@@ -17,7 +17,7 @@ func checkNotEtcdDirectory(dir string) error {
 		return nil
 	}
 	return fmt.Errorf(
-		"--data-dir %s holds the data of etcd, which this node cannot read; to migrate it, run `etcdctl snapshot save FILE` against etcd and then `synod restore FILE --data-dir NEW_DIR`; for a node that joins a cluster or starts empty, choose another directory",
+		"--data-dir %s holds the data of etcd, which this node cannot read; to migrate it, run `etcdctl snapshot save FILE` against etcd and then `synod restore FILE --data-dir NEW_DIR --bump-revision 0`; for a node that joins a cluster or starts empty, choose another directory",
 		dir)
 }
 
