@@ -6,13 +6,14 @@ import "slices"
 // "teaching model", and the explanation is short. A missing option has its default value.
 func (p *Protocol) Code(o Options) (label, explanation string) {
 	const production = "production core"
+	o = p.Given(func(option string) []string { return o[option] })
 	switch p.Name {
 	case paxosProtocol.Name:
 		return production, "The proposers and acceptors run the same Go code as those in a real Synod node, here for a single value and on a simulated network. " +
 			"The learners use code that a real node does not run."
 	case multiPaxosProtocol.Name:
 		return production, "The servers run the same Go replica as a real Synod node, on simulated disks and a simulated network" +
-			olderElectionRules(o) + "."
+			olderElectionRules(o) + "." + olderDamageHandling(o)
 	}
 	return "teaching model", "This is a separate implementation that was written for teaching, and a real Synod node does not run it."
 }
@@ -24,10 +25,18 @@ func olderElectionRules(o Options) string {
 	switch {
 	case slices.Contains(o["rules"], "1"):
 		return ", but with " + older + "0.4"
-	case !slices.Contains(o["rules"], "2"):
+	case slices.Contains(o["rules"], "0"):
 		return ", but with " + older + "0.3"
-	case len(o["older"]) > 0 && o.Word("older") != "none":
+	case o.Word("older") != "none":
 		return ", but some of them start with " + older + "0.3"
 	}
 	return ""
+}
+
+// olderDamageHandling returns a sentence if a damaged server of multi-paxos stays down, or "".
+func olderDamageHandling(o Options) string {
+	if o.Word("damage") != "stop" {
+		return ""
+	}
+	return " Unlike a real node, a server with a damaged disk stays down."
 }

@@ -24,7 +24,11 @@ func TestCodeNamesOlderElectionRules(t *testing.T) {
 		_, explanation := protocols.Find("multi-paxos").Code(o)
 		return explanation
 	}
-	require.Contains(t, explain(nil), "0.3")
+	require.NotContains(t, explain(nil), "older")
+	require.NotContains(t, explain(nil), "damaged")
+	require.Contains(t, explain(protocols.Options{"rules": {"0"}}), "0.3")
+	require.Contains(t, explain(protocols.Options{"defaults": {"0.12"}}), "0.3")
+	require.Contains(t, explain(protocols.Options{"damage": {"stop"}}), "stays down")
 	require.Contains(t, explain(protocols.Options{"rules": {"1"}}), "0.4")
 	require.Contains(t, explain(protocols.Options{"rules": {"2"}, "older": {"S1"}}), "0.3")
 	require.NotContains(t, explain(protocols.Options{"rules": {"2"}, "older": {"none"}}), "older")

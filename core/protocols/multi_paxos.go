@@ -19,6 +19,9 @@ var multiPaxosProtocol = Protocol{
 	Title:   "Multi-Paxos, the production replica",
 	Seeds:   []string{"A-M15"},
 	Options: multiPaxosOptions,
+
+	defaultsOf012: multiPaxosDefaultsOf012,
+
 	Kinds: []Kind{
 		requestMsgKind,
 		replyMsgKind,
@@ -155,7 +158,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 		return nil, err
 	}
 
-	e.livenessRulesVersion = uint8(intOptionOrDefault(o, "rules", 0))
+	e.livenessRulesVersion = uint8(parseNumber(o.Word("rules")))
 	e.readsSkipLog = o.Word("reads") != "log" && p.Machine.Name == "kv"
 	e.readsLocally = o.Word("reads") == "local"
 	e.readsReturnOnlyValue = o.Word("replies") == "value"

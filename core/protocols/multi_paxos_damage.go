@@ -11,10 +11,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// With the option damage=report, a server starts from a damaged disk as a real node does. It can
+// By default, a server starts from a damaged disk as a real node does. It can
 // still tell its identity, its promise, and the slots and ballots of each damaged record, but the
 // entries in those records are gone. It fetches the chosen ones from its peers before it starts,
-// and reports the others to the replica as lost votes. With repair=disk, it then replaces the
+// and reports the others to the replica as lost votes. Unless repair=memory is set, it then replaces the
 // damaged records by a snapshot. Otherwise each restart finds the same loss again.
 
 // A damagedLog is the part of a damaged log that has not been replayed yet.

@@ -47,7 +47,7 @@ var multiPaxosOptions = []Option{
 	{
 		Name:   "reads",
 		Values: []string{"log", "index", "local"},
-		Doc:    "whether a get takes a slot in the log, only asks the leader for a read index, or bypasses the replica and asks nobody, which is unsafe",
+		Doc:    "whether a get takes a slot in the log, only asks the leader for a read index, as on a real node, or bypasses the replica and asks nobody, which is unsafe",
 	},
 	{
 		Name:   "replies",
@@ -81,7 +81,7 @@ var multiPaxosOptions = []Option{
 	},
 	{
 		Name:   "rules",
-		Values: []string{"0", "1", "2"},
+		Values: []string{"2", "1", "0"},
 		Doc:    "the version of the rules for progress: 2 is that of a real node, 1 reproduces the runs of release 0.4, and 0 those of release 0.3",
 	},
 	{
@@ -92,13 +92,13 @@ var multiPaxosOptions = []Option{
 	},
 	{
 		Name:   "damage",
-		Values: []string{"stop", "report", "hide"},
-		Doc:    "what a server does with a corrupted record: it stays down, or it fetches the chosen entries and reports its lost votes, or it hides that it has lost votes, which is unsafe (B-61)",
+		Values: []string{"report", "stop", "hide"},
+		Doc:    "what a server does with a corrupted record: it fetches the chosen entries and reports its lost votes, as a real node does, or it stays down, or it hides that it has lost votes, which is unsafe (B-61)",
 	},
 	{
 		Name:   "repair",
-		Values: []string{"memory", "disk"},
-		Doc:    "where a damaged server keeps the entries that it has fetched: only in memory, or also on its disk in place of the damaged records, as a real node does",
+		Values: []string{"disk", "memory"},
+		Doc:    "where a damaged server keeps the entries that it has fetched: on its disk in place of the damaged records, as a real node does, or only in memory",
 	},
 	{
 		Name:   "older",
@@ -122,6 +122,19 @@ var multiPaxosOptions = []Option{
 		Values: []string{"timer", "before-input", "before-drain", "random"},
 		Doc:    "when a server runs its replica's timers: only when they are due, also before each input, also before it handles the output, or at any of those moments",
 	},
+	{
+		Name:   "defaults",
+		Values: []string{"newest", "0.12"},
+		Doc:    "the defaults of the other options: 0.12 stands for rules=0 damage=stop repair=memory, and is added to the links of that release and earlier ones",
+	},
+}
+
+// multiPaxosDefaultsOf012 holds the defaults of release 0.12 that have changed since. Stored links
+// depend on them.
+var multiPaxosDefaultsOf012 = Options{
+	"rules":  {"0"},
+	"damage": {"stop"},
+	"repair": {"memory"},
 }
 
 const (

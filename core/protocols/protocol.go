@@ -185,6 +185,8 @@ type Protocol struct {
 	// Open returns the constructor of the nodes. It returns an [Error] if the nodes in p or the
 	// options do not suit the protocol.
 	Open func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
+
+	defaultsOf012 Options // the defaults that the option defaults=0.12 brings back
 }
 
 // Judged holds the parameters that the checks need to verify a run.
@@ -273,8 +275,12 @@ func (e Error) Error() string { return string(e) }
 // the option's default if name returns no values.
 func (p *Protocol) Given(name func(option string) []string) Options {
 	o := Options{}
+	hasOldDefaults := p.defaultsOf012 != nil && slices.Contains(name("defaults"), "0.12")
 	for _, x := range p.Options {
 		o[x.Name] = name(x.Name)
+		if len(o[x.Name]) == 0 && hasOldDefaults {
+			o[x.Name] = p.defaultsOf012[x.Name]
+		}
 		if len(o[x.Name]) == 0 {
 			o[x.Name] = x.Values[:1]
 		}

@@ -169,16 +169,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	if r.oneIn(6) {
 		s.clusterTraits, s.damagePercent = s.clusterTraits|traitLostVotes, pick(r, 3, 10, 25)
 	}
-	if s.hasTrait(traitLostVotes) {
-		p.Protocol += " damage=report"
-		option("rules", pick(r, 0, 1, 2, 2, 2, 2, 2, 2))
-	} else {
-		option("rules", pick(r, 0, 0, 1, 2, 2))
-	}
 
-	if r.oneIn(6) {
-		p.Protocol += " older=" + serverName(r.between(1, p.Servers))
-	}
 	p.Protocol += randomBeatOption(r, s.usesLeases) +
 		randomDriverOptions(r, p.Servers, adversaryElectionTimeout)
 	if r.oneIn(3) || s.hasTrait(traitPairs) {

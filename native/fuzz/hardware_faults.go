@@ -54,7 +54,7 @@ func (pg *planGenerator) addSlowDisk(at Millis) {
 	pg.addOptionalStep(at+pg.faultDuration(), "disk "+serverName(n)+" behaves")
 }
 
-// addDiskDamage corrupts records on a server's disk. The server must then refuse to restart (B-07).
+// addDiskDamage corrupts records on a server's disk. The server must notice that (B-07).
 func (pg *planGenerator) addDiskDamage(at Millis) {
 	n := pg.pickFaultTarget()
 	if !pg.canLeaveServerDown(n) {
@@ -90,9 +90,9 @@ func (pg *planGenerator) addClockFault(at Millis) {
 	pg.addOptionalStep(at+pg.faultDuration(), "clock "+serverName(n)+" rate 100%")
 }
 
-// addLostVotes lets the servers of some plans start from damaged disks, and makes them lose votes.
-// It also varies the settings of the servers. It uses a separate random number generator, so that
-// the rest of a plan does not depend on it.
+// addLostVotes makes the servers of some plans lose votes. It also varies the settings of the
+// servers. It uses a separate random number generator, so that the rest of a plan does not depend
+// on it.
 func (pg *planGenerator) addLostVotes() {
 	p := pg.plan
 	if !strings.HasPrefix(p.Protocol, Shipping) {
@@ -105,14 +105,10 @@ func (pg *planGenerator) addLostVotes() {
 	if pg.oneIn(4) {
 		p.Protocol += " tick=" + pick(&pg.prng, "before-input", "before-drain", "random")
 	}
-	if pg.oneIn(8) {
-		p.Protocol += " older=" + serverName(pg.between(1, p.Servers))
-	}
 
 	if p.protocolOption("damage") != "" || !pg.oneIn(3) {
 		return
 	}
-	p.Protocol += " damage=report"
 	pg.mayLoseEveryCopy = pg.oneIn(3)
 
 	for range pg.between(1, 5) {

@@ -121,7 +121,7 @@ const (
 	Torn             // records partially written because of a crash
 	Restarts         // restarts, including those of running nodes
 	Wipes            // disks emptied
-	Alarms           // nodes that found their disk damaged, and did not start
+	Alarms           // nodes that found their disk damaged
 	SlowDisks        // disks that became slow, or stalled
 	Drifts           // clocks whose rate changed, or that jumped
 	Pauses           // nodes paused

@@ -9,7 +9,7 @@ import (
 // leadership transfers, and a limit on the bytes in flight. It uses separate random number
 // generators, so that the rest of a plan does not depend on it.
 
-// pickProductionOptions picks the protocol options for reads, quorum sizes and the set of rules.
+// pickProductionOptions picks the protocol options for reads, quorum sizes and pairs.
 func (pg *planGenerator) pickProductionOptions() {
 	p := pg.plan
 	own := &prng{state: splitMix64(^pg.plan.Seed)}
@@ -23,9 +23,6 @@ func (pg *planGenerator) pickProductionOptions() {
 	}
 	if !pg.hasWitness && own.oneIn(6) {
 		p.Protocol += " accept-quorum=" + strconv.Itoa(own.between(1, p.Servers))
-	}
-	if !own.oneIn(3) && p.protocolOption("rules") == "" {
-		p.Protocol += " rules=" + strconv.Itoa(1+min(int(p.Seed%4), 1))
 	}
 	if own.oneIn(2) && p.protocolOption("pairs") == "" {
 		p.Protocol += randomQuorumPairsOption(own, p.Servers)

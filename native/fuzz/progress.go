@@ -118,10 +118,7 @@ func (a *adversary) checkProgress() {
 				down = down.with(n)
 			}
 		}
-		// A leader with earlier rules does not resolve lost votes.
-		if p.protocolOption("older") == "" {
-			needed = conform.Quorum
-		}
+		needed = conform.Quorum
 	}
 
 	a.keepRunning(a.allServers() &^ down)
@@ -191,7 +188,7 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 			return false
 		case checker.commandState(v).answered:
 			return true
-		case a.outlook(a.upServers()) < needed || a.needsNewerRules():
+		case a.outlook(a.upServers()) < needed:
 			// The outlook can still improve, for example when a server has fetched lost entries.
 			waited = 0
 			hopeless += wait
@@ -213,15 +210,6 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 		a.failure.Claim = "not C1 has heard " + command
 	}
 	return false
-}
-
-// needsNewerRules reports whether the run has had a fault after which only rules 2 promise
-// progress, and some server has earlier ones. A damaged server has restarted, so it is not older.
-func (a *adversary) needsNewerRules() bool {
-	c := &a.runner.checker
-	earlier := a.plan.numericOption("rules") < 2
-	return (c.faultCounts[Alarms] > 0 && earlier) ||
-		(c.hasRevivedDisk && (earlier || a.plan.protocolOption("older") != ""))
 }
 
 // randomDriverOptions returns protocol options that vary the timing settings, and the order in

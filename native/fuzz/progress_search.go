@@ -31,7 +31,7 @@ const (
 
 const (
 	searchServers  = 3
-	searchProtocol = Shipping + " window=2 reads=index rules=2 damage=report"
+	searchProtocol = Shipping + " window=2 reads=index"
 )
 
 // possibleMoves returns the moves that can change the current state.

@@ -3,6 +3,7 @@ package fuzz
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -185,6 +186,9 @@ func TestPreviouslyFailingSeedsPass(t *testing.T) {
 			text, err := os.ReadFile(name)
 			require.NoError(t, err)
 			requireExpectationsMet(t, string(text))
+			// These are the defaults with which the failure was found.
+			requireExpectationsMet(t,
+				strings.Replace(string(text), Shipping, Shipping+" defaults=0.12", 1))
 		})
 	}
 }

@@ -1,14 +1,26 @@
 package fuzz
 
+import (
+	"strings"
+
+	"github.com/synodlab/synod/core/protocols"
+)
+
 // This file makes servers suspect each other, rightly or not. A suspicion is only a hint, so it may
 // come at any time. Servers with earlier rules would refuse it.
 
-func (p *Plan) allowsSuspicions() bool { return p.numericOption("rules") >= 2 }
+func (p *Plan) allowsSuspicions() bool {
+	// The user can ask for earlier rules, also through the option defaults.
+	options := protocols.Find(Shipping).Given(func(option string) []string {
+		return strings.Fields(p.protocolOption(option))
+	})
+	return options.Word("rules") == "2"
+}
 
 // maybeSuspect runs between other moves. Some servers suspect a leader or any other server, and
 // may then exchange the heartbeats that lead to an election.
 func (a *adversary) maybeSuspect() {
-	if !a.plan.allowsSuspicions() || !a.oneIn(8) {
+	if !a.servesClients() || !a.oneIn(8) {
 		return
 	}
 	suspect := a.pickRequestTarget()

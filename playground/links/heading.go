@@ -1,6 +1,7 @@
 package links
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,10 @@ import (
 
 // minTellingLine is the length from which two equal `about` lines are no coincidence.
 const minTellingLine = 50
+
+// redundantOptionPattern matches the options by which an earlier release's link to a library
+// scenario differs from today's text. The scenario's heading is true of both.
+var redundantOptionPattern = regexp.MustCompile(` (defaults=0\.12|rules=2|damage=report)\b`)
 
 // CorrectHeading removes a library scenario's title and explanation from the header of a run that
 // differs from that scenario, because they may be false. An author's own text stays. The run's
@@ -75,6 +80,7 @@ func stepsOf(text string) (steps []string) {
 	}
 	for line := range strings.SplitSeq(text, "\n") {
 		line, _, _ = strings.Cut(line, " # ")
+		line = redundantOptionPattern.ReplaceAllString(line, "")
 		switch first, _, _ := strings.Cut(line, " "); first {
 		case "", "#", "title", "about", "cites", "note", "expect", "open", "words", "case":
 		default:

@@ -109,7 +109,7 @@ func TestEveryActionOfAnExerciseIsAccepted(t *testing.T) {
 	program := synodCommand(t)
 	const paxos = "protocol textbook answers=early\nproposers P1 P2\nacceptors A1 A2 A3\n" +
 		"disk sync 1ms\nschedule by-hand\nP1 proposes tea\nsync P1\nexpect A3 is down\n"
-	const log = "protocol multi-paxos rules=2\nservers S1 S2 A3\nclients C1\nschedule by-hand\n" +
+	const log = "protocol multi-paxos\nservers S1 S2 A3\nclients C1\nschedule by-hand\n" +
 		"expect A3 is down\n"
 	const menuEntries = `[...document.querySelectorAll("[role=menuitem]")].map((e) => e.innerText)`
 

@@ -24,7 +24,11 @@ func linkOf(t testing.TB, text []byte) string {
 	_, err = w.Write(text)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	return "#s=1." + base64.RawURLEncoding.EncodeToString(packed.Bytes())
+	version := "1"
+	if bytes.Contains(text, []byte("multi-paxos")) {
+		version = "2"
+	}
+	return "#s=" + version + "." + base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
 
 func TestDamagedLinkIsRefusedWithItsReason(t *testing.T) {

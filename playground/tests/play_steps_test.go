@@ -267,7 +267,7 @@ App sends put(x,1) put(y,2) put(z,3) put(x,4) put(y,5) put(z,6) put(x,7) to lead
 
 func TestOldLinkThatWipesEveryDiskReportsTheLostWrites(t *testing.T) {
 	t.Parallel()
-	p := openPlay(t, desktop, playLink(t, releasedChallenge+
+	p := openPlay(t, desktop, oldPlayLink(t, releasedChallenge+
 		"at 12000ms try crash S1..S5\nat 14000ms try restart S1..S5\nuntil 40000ms\n"))
 	p.awaitText(".ending .says", "2 confirmed writes are lost.")
 	require.Equal(t, "A confirmed write was lost", p.text(".guarantees .broken"))
@@ -277,7 +277,7 @@ func TestOldLinkThatWipesEveryDiskReportsTheLostWrites(t *testing.T) {
 func TestDisagreeingLogsAreInSightHoweverLongTheyAre(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	link := playLink(t, releasedChallenge+"at 200000ms try cut S1 S2 <-> S3..S7\n"+
+	link := oldPlayLink(t, releasedChallenge+"at 200000ms try cut S1 S2 <-> S3..S7\n"+
 		"at 202000ms try crash S3..S5\nat 204000ms try restart S3..S5\nuntil 260000ms\n")
 	for _, v := range []viewport{desktop, smallLaptop, {width: 1280, height: 600}, smallPhone} {
 		p := openPlay(t, v, link)

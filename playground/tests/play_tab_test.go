@@ -48,6 +48,11 @@ func playLink(t testing.TB, text string) string {
 	return fragment.Seal(linkOf(t, []byte(text)) + "&view=play")
 }
 
+// oldPlayLink is like playLink, for a link of version 1, as releases up to 0.12 wrote it.
+func oldPlayLink(t testing.TB, text string) string {
+	return fragment.Seal(strings.Replace(linkOf(t, []byte(text)), "=2.", "=1.", 1) + "&view=play")
+}
+
 // midWriteMs is a time, in milliseconds, at which the leader's four accept messages are halfway to
 // the followers.
 const midWriteMs = 18_800

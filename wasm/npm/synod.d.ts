@@ -27,7 +27,7 @@ export function explore(source: Source, options?: ExploreOptions): Promise<Verdi
 export function svg(source: Source, options?: SvgOptions): Promise<string>;
 
 /**
- * Returns a link to a scenario, of the form `#s=1.…`, like `synod link`. Each runtime compresses
+ * Returns a link to a scenario, of the form `#s=…`, like `synod link`. Each runtime compresses
  * links differently, so to compare two links, compare the results of `open`.
  */
 export function link(source: Source, options?: LinkOptions): Promise<string>;

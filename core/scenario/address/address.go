@@ -4,9 +4,10 @@
 //
 // To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
-//	#s=1.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
+//	#s=VERSION.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
 //
-// TEXT is the scenario, compressed with raw deflate. The other fields have these meanings:
+// TEXT is the scenario, compressed with raw deflate. VERSION is 1 or 2, and package link explains
+// the difference. The other fields have these meanings:
 //
 //	at                  The event to show, counting from 0. The value -1 shows the initial state.
 //	run, case, control  The run, case and protocol variant, if the scenario defines several.
@@ -47,7 +48,7 @@ const maxFieldBytes = 4 << 10
 // Errors that Read returns.
 var (
 	ErrNoScenario = errors.New("link: no scenario in it; expected `#s=1.…`")
-	ErrVersion    = errors.New("link: unknown version; expected `s=1.`")
+	ErrVersion    = errors.New("link: unknown version; expected `s=1.` or `s=2.`")
 	ErrBase64     = errors.New("link: damaged; expected base64url without padding")
 	ErrTooLong    = errors.New("link: the text is too long; expected at most 262144 bytes")
 	ErrView       = errors.New(
@@ -63,6 +64,8 @@ const Announced = "AggggA"
 
 // Address is a parsed link whose text is still compressed.
 type Address struct {
+	// Version is the version of the text, "1" or "2".
+	Version string
 	// Packed holds the encoded text, in several pieces if the link was wrapped. The last pieces may
 	// be ordinary words that followed the link; only decompression can find the real end.
 	Packed []string
@@ -84,19 +87,20 @@ func Read(text string) (Address, error) {
 	}
 
 	versioned := text[begin+len("s="):]
-	rest, found := strings.CutPrefix(versioned, "1.")
-	if !found {
+	version, rest, found := strings.Cut(versioned, ".")
+	if !found || (version != "1" && version != "2") {
 		return Address{}, ErrVersion
 	}
 
-	var a Address
+	a := Address{Version: version}
 	var err error
 	if a.Packed, rest, err = splitPayloadAtLineWraps(rest); err != nil {
 		return Address{}, err
 	}
 
 	fields := fieldsBeforePayload(text[:begin])
-	fragment := "s=1." + strings.Join(a.Packed, "")
+	packed := strings.Join(a.Packed, "")
+	fragment := "s=" + version + "." + packed
 	clear := true
 	if strings.HasPrefix(rest, "&") {
 		var behind string
@@ -114,7 +118,7 @@ func Read(text string) (Address, error) {
 		sum, _, _ = strings.Cut(sum, "&")
 		clear = sum == checksum(covered)
 	}
-	if (sealed && !clear) || (!sealed && strings.HasPrefix(fragment, "s=1."+Announced)) {
+	if (sealed && !clear) || (!sealed && strings.HasPrefix(packed, Announced)) {
 		return Address{}, ErrDamaged
 	}
 	if !clear {
@@ -127,7 +131,7 @@ func Read(text string) (Address, error) {
 
 // String returns the link's fragment, including the view and a checksum.
 func (a *Address) String() string {
-	return Seal("#s=1." + strings.Join(a.Packed, "") + a.View.String())
+	return Seal("#s=" + a.Version + "." + strings.Join(a.Packed, "") + a.View.String())
 }
 
 // Seal appends the checksum field to a fragment, which must begin with `#`.
@@ -140,7 +144,7 @@ func checksum(text string) string {
 
 // Holds reports whether a text that was supplied as a scenario contains a link instead.
 func Holds(text string) bool {
-	if len(text) > MaxBytes || !strings.Contains(text, "s") || !strings.Contains(text, "1") {
+	if len(text) > MaxBytes || !strings.Contains(text, "s") || !strings.ContainsAny(text, "12") {
 		return false
 	}
 	linked := false
@@ -184,7 +188,7 @@ func scenarioFieldIndex(text string) int {
 // entities, quoted-printable encoding in mail, and Markdown backslashes. A valid link never
 // contains these sequences itself.
 func unescape(text string) string {
-	if strings.Contains(text, "=3D1.") {
+	if strings.Contains(text, "=3D1.") || strings.Contains(text, "=3D2.") {
 		text = strings.NewReplacer("=\r\n", "", "=\n", "", "=3D", "=").Replace(text)
 	}
 	for range 3 { // a link that is nested in another link is escaped repeatedly

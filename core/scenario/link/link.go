@@ -3,12 +3,16 @@
 //
 // To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
-//	#s=1.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
+//	#s=VERSION.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
 //
 // TEXT is the text as a raw deflate stream, in base64url without padding. Encoders compress
 // differently, so compare links after decoding them. Package address parses the other fields and
 // verifies the checksum. Use Link.String for links that people will share, because it adds a
 // checksum and Encode does not.
+//
+// In version 1, the protocol multi-paxos has the defaults of release 0.12, and in version 2 it has
+// those of a real node. Decoding adds the option defaults=0.12 to a text of version 1, which thus
+// keeps its runs. Encoding writes version 2 only for a text that this would change.
 //
 // Links are untrusted input. A link is rejected unless all of TEXT is valid, and decompression
 // stops at MaxTextBytes.
@@ -47,7 +51,7 @@ var (
 // checksumRequiredPrefix holds the raw bytes that address.Announced encodes.
 const checksumRequiredPrefix = "\x02\x08\x20\x80\x00"
 
-// Encode returns the fragment `#s=1.…` for a text, at the best compression and without a checksum.
+// Encode returns the fragment `#s=…` for a text, at the best compression and without a checksum.
 func Encode(text string) string { return encodeWithDeflatePadding("", text) }
 
 // encodeWithDeflatePadding is like Encode, but puts the given empty deflate blocks before the
@@ -65,7 +69,7 @@ func encodeWithDeflatePadding(blocks, text string) string {
 	if err != nil {
 		panic("link: compressing into memory failed: " + err.Error())
 	}
-	return "#s=1." + base64.RawURLEncoding.EncodeToString(packed.Bytes())
+	return "#s=" + versionOf(text) + "." + base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
 
 // Decode returns the text of a link: a whole URL, its fragment, or the fragment without `#`. The

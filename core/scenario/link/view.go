@@ -13,7 +13,8 @@ type Link struct {
 type View = address.View
 
 // Parse parses a link, given as a complete URL, a fragment, or a fragment without `#`. It also
-// accepts links that a mail or chat program has wrapped.
+// accepts links that a mail or chat program has wrapped. The text of an earlier release's link is
+// migrated, so that it keeps its runs.
 func Parse(link string) (Link, error) {
 	a, err := address.Read(link)
 	if err != nil {
@@ -23,10 +24,13 @@ func Parse(link string) (Link, error) {
 	if err != nil {
 		return Link{}, err
 	}
+	if a.Version == "1" {
+		text = migrate(text)
+	}
 	return Link{Text: text, View: a.View}, nil
 }
 
-// String returns the whole fragment: `#s=1.…`, the view, and the checksum.
+// String returns the whole fragment: `#s=…`, the view, and the checksum.
 func (l Link) String() string {
 	return address.Seal(encodeWithDeflatePadding(checksumRequiredPrefix, l.Text) + l.View.String())
 }

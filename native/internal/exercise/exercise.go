@@ -192,6 +192,26 @@ func firstFreeEvent(start *scenario.Run, opening []*scenario.Step) uint64 {
 
 // Check judges an answer.
 func (e *Exercise) Check(answer *scenario.File) Result {
+	result := e.check(answer)
+	if !result.Passed && e.lacksDefaultsOf(answer) {
+		result.Reason += "; the answer has the defaults of release 0.12, so add `defaults=0.12` to the exercise's `protocol` line to check it as it ran"
+	}
+	return result
+}
+
+// lacksDefaultsOf reports whether an answer was made with the defaults of release 0.12, and is
+// checked with other ones.
+func (e *Exercise) lacksDefaultsOf(f *scenario.File) bool {
+	answer, err := onlyRun(f)
+	if err != nil {
+		return false
+	}
+	theirs, ours := answer.Header.Protocol, e.task.Header.Protocol
+	return slices.Contains(theirs.Get("defaults"), "0.12") && differsOnlyInDefaults(theirs, ours) &&
+		!slices.Equal(protocolWithDefaults(&theirs), protocolWithDefaults(&ours))
+}
+
+func (e *Exercise) check(answer *scenario.File) Result {
 	steps, err := e.ownSteps(answer)
 	if err != nil {
 		return refusal(err)

@@ -377,3 +377,31 @@ func FuzzCheck(f *testing.F) {
 		}))
 	})
 }
+
+func TestAnswerFromAnOldLinkIsCheckedWithTheDefaultsOfTheExercise(t *testing.T) {
+	text := func(options, steps, goal string) string {
+		return "protocol multi-paxos " + options + `
+servers S1 S2 S3
+schedule by-hand
+S1 leads
+deliver prepare S1 -> S2
+disk S2 corrupts promised
+` + steps + "expect " + goal + "\n"
+	}
+	check := func(taskOptions, answerOptions, goal string) Result {
+		return checkAnswer(t, text(taskOptions, "", goal),
+			text(answerOptions, "crash S3\ncrash S2\nrestart S2\n", goal))
+	}
+	const old, spelledOut = "defaults=0.12", "rules=0 damage=stop repair=memory"
+
+	require.True(t, check("", old, "S3 is down").Passed)
+	require.True(t, check(old, "", "S3 is down").Passed)
+	require.False(t, check("", spelledOut, "S3 is down").Passed)
+
+	// Only with the old defaults does the damaged server stay down.
+	require.True(t, check(old, old, "S2 is down").Passed)
+	require.True(t, check(spelledOut, old, "S2 is down").Passed)
+	result := check("", old, "S2 is down")
+	require.False(t, result.Passed)
+	require.Contains(t, result.Reason, "add `defaults=0.12`")
+}

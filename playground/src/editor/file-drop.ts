@@ -51,7 +51,7 @@ export function fragmentIn(text: string): string {
   if (!at) return "";
   const fragment = word.slice(at).replace(/\.(svg|png)$/, "");
   const named = /^([A-Z]-?\d+(&.*)?|[a-z]+\.[a-z\d-]+)$/.test(fragment);
-  return /^[stl]=1\./.test(fragment) || named ? `#${fragment}` : "";
+  return /^[stl]=\d+\./.test(fragment) || named ? `#${fragment}` : "";
 }
 
 /** Opens a file dialog, and then the chosen file. */
@@ -127,5 +127,5 @@ export function isTrace(text: string): boolean {
 
 /** Whether a text looks like a scenario. It may still have errors, which the page then lists. */
 export function isScenario(text: string): boolean {
-  return /^\s*protocol\b/m.test(text) || /#?\bs=1\./.test(text);
+  return /^\s*protocol\b/m.test(text) || /#?\bs=\d+\./.test(text);
 }

@@ -1,13 +1,14 @@
-// Encodes and decodes links. A full link is `#s=1.`, the deflated scenario in base64url, the view
-// options, and a checksum of all that. A short link names a library scenario instead:
-// `#L-08&at=12`. Links that are not exactly in one of these forms are passed to the core to be
-// repaired.
+// Encodes and decodes links. A full link is `#s=`, the version of the text, a dot, the deflated
+// scenario in base64url, the view options, and a checksum of all that. A short link names a library
+// scenario instead: `#L-08&at=12`. Links that are not exactly in one of these forms are passed to
+// the core to be repaired.
 //
 // Links are untrusted input. Decoding stops at 256 KiB, and a malformed link throws an error with
 // the reason.
 
+import { migrated, versionOf } from "./text-version";
+
 export const DECODED_BYTES = 256 * 1024;
-const VERSION = "1.";
 /**
  * Empty deflate blocks that are put in front of the compressed data. They tell a decoder that the
  * link must end with a checksum.
@@ -36,7 +37,8 @@ export interface Link extends View {
 /** Returns the link to a scenario, without its checksum. Use `withChecksum` to add that. */
 export async function encode(text: string, view: View = {}): Promise<string> {
   const packed = await pump(new TextEncoder().encode(text), new CompressionStream("deflate-raw"));
-  let link = `#s=${VERSION}${base64url(new Uint8Array([...CHECKSUM_MARKER, ...packed]))}`;
+  const marked = new Uint8Array([...CHECKSUM_MARKER, ...packed]);
+  let link = `#s=${versionOf(text)}.${base64url(marked)}`;
   for (const key of ["at", "run", "case", "control", "view", "h"] as const) {
     const value = view[key];
     if (value !== undefined) link += `&${key}=${encodeURIComponent(String(value))}`;
@@ -63,7 +65,7 @@ export async function encodeTrace(
 
 /** The pattern of a link's view options. */
 const VIEW = "(&(at=(-1|\\d{1,9})|(run|case|control)=\\d{1,9}|view=[a-z]{1,16}(-[a-z]{1,16})?))*";
-const CANONICAL = new RegExp(`^#s=1\\.[\\w-]+${VIEW}(&h=[0-9a-f]{8})?$`);
+const CANONICAL = new RegExp(`^#s=[12]\\.[\\w-]+${VIEW}(&h=[0-9a-f]{8})?$`);
 const SHORT_LINK = /^#([a-z]{1,2}-?\d{1,4})(&.*)?$/i;
 
 /**
@@ -99,17 +101,20 @@ export function crc32(of: string | Uint8Array): string {
   return (~sum >>> 0).toString(16).padStart(8, "0");
 }
 
-/** Decodes the fragment of a link, or a text that ends in one. Throws an Error with the reason. */
+/**
+ * Decodes the fragment of a link, or a text that ends in one. The text of an earlier release's link
+ * is migrated, so that it keeps its runs. Throws an Error with the reason.
+ */
 export async function decode(link: string): Promise<Link> {
   const fragment = link.slice(link.indexOf("#") + 1);
   const fields = new Map(fragment.split("&").map((f) => splitOnce(f)));
   const packed = fields.get("s");
   if (packed === undefined)
     throw new Error("the link contains no run: its s= parameter is missing");
-  if (!packed.startsWith(VERSION))
+  if (!/^[12]\./.test(packed))
     throw new Error("the link was made by an unknown version of this page");
-  const bytes = await unpack(fromBase64url(packed.slice(VERSION.length)));
-  return { text: textOf(bytes), ...viewOf(fields) };
+  const bytes = await unpack(fromBase64url(packed.slice("1.".length)));
+  return { text: migrated(textOf(bytes), Number(packed[0])), ...viewOf(fields) };
 }
 
 function textOf(bytes: Uint8Array): string {

@@ -53,7 +53,9 @@ export class Script {
 
   /** Whether a server can start from a damaged disk. It cannot in the runs of older links. */
   get survivesDamage(): boolean {
-    return this.lines.some((line) => /^protocol .* damage=/.test(line));
+    const protocol = this.lines.find((line) => line.startsWith("protocol ")) ?? "";
+    const damage = / damage=(\w+)/.exec(protocol)?.[1];
+    return damage ? damage !== "stop" : !protocol.includes(" defaults=0.12");
   }
 
   /** Returns the script with its text changed. */

@@ -1,6 +1,8 @@
 // The branches of a run. Each action or edit derives a new scenario from the current one, so the
 // scenarios form a tree. The tree survives a reload, and opening other runs in between.
 
+import { migrated } from "../engine/text-version";
+
 /** One scenario in the tree. */
 export interface Branch {
   id: number;
@@ -60,7 +62,9 @@ export function ordered(branches: Branch[], parent = -1): Branch[] {
 /** How many runs are remembered, and the limit on the total length of their texts. */
 const MAX_RUNS = 16;
 const MAX_CHARACTERS = 1_000_000;
-const KEY = "synod.branches";
+const KEY = "synod.branches.2";
+/** The key under which release 0.12 stored texts of version 1. */
+const KEY_OF_VERSION_1 = "synod.branches";
 
 /** Holds the edit trees of the runs that this tab has shown. The most recent run is last. */
 export class RecentRuns {
@@ -110,11 +114,17 @@ export class RecentRuns {
 
 function read(storage: Pick<Storage, "getItem"> | undefined): Branch[][] {
   try {
-    const saved: unknown = JSON.parse(storage?.getItem(KEY) ?? "[]");
-    return Array.isArray(saved) ? saved.filter(isTree) : [];
+    const stored = storage?.getItem(KEY);
+    const saved: unknown = JSON.parse(stored ?? storage?.getItem(KEY_OF_VERSION_1) ?? "[]");
+    const trees = Array.isArray(saved) ? saved.filter(isTree) : [];
+    return stored ? trees : trees.map((tree) => tree.map(fromVersion1));
   } catch {
     return [];
   }
+}
+
+function fromVersion1(b: Branch): Branch {
+  return { ...b, text: migrated(b.text, 1), canonical: migrated(b.canonical, 1) };
 }
 
 /** Validates a stored tree, which another version of the page may have written. */

@@ -1,7 +1,10 @@
 // The lessons that a teacher has written in this browser. Each draft has a key of its own, so that
 // neither starting a lesson nor editing in two tabs overwrites anything.
 
-const PREFIX = "synod.draft.1.";
+import { migrated, versionOf } from "../engine/text-version";
+
+/** The start of a draft's key, which is also its id. It names the version of the text. */
+const PREFIX = /^synod\.draft\.([12])\./;
 const LAST = "synod.last-draft";
 
 export interface Draft {
@@ -25,8 +28,8 @@ export class Drafts {
     const keys = this.attempt((s) => Array.from({ length: s.length }, (_, i) => s.key(i) ?? ""));
     const ids = new Set([...(keys ?? []), ...this.unsaved.keys()]);
     return [...ids]
-      .filter((id) => id.startsWith(PREFIX))
-      .sort((a, b) => a.localeCompare(b))
+      .filter((id) => PREFIX.test(id))
+      .sort((a, b) => a.replace(PREFIX, "").localeCompare(b.replace(PREFIX, "")))
       .map((id) => ({ id, text: this.read(id) ?? "" }));
   }
 
@@ -55,13 +58,19 @@ export class Drafts {
   }
 
   private read(id: string): string | undefined {
-    return this.unsaved.get(id) ?? this.attempt((s) => s.getItem(id)) ?? undefined;
+    const stored = this.attempt((s) => s.getItem(id)) ?? undefined;
+    const version = Number(PREFIX.exec(id)?.[1]);
+    return this.unsaved.get(id) ?? (stored && migrated(stored, version));
   }
 
-  private write(id: string, text: string): Draft {
+  private write(previousId: string, text: string): Draft {
+    // The draft moves to another key if the version of its text changes.
+    const id = previousId.replace(PREFIX, `synod.draft.${versionOf(text)}.`);
+    this.unsaved.delete(previousId);
     this.unsaved.set(id, text);
     this.attempt((s) => {
       s.setItem(id, text);
+      if (id !== previousId) s.removeItem(previousId);
       this.unsaved.delete(id);
       s.setItem(LAST, id);
     });
@@ -79,5 +88,5 @@ export class Drafts {
 }
 
 function newId(): string {
-  return `${PREFIX}${Date.now()}.${Math.random().toString(36).slice(2)}`;
+  return `synod.draft.1.${Date.now()}.${Math.random().toString(36).slice(2)}`;
 }

@@ -8,6 +8,11 @@ import type { Entry } from "./store";
 const MIN_SIMILARITY = 0.6;
 /** The length from which two equal `about` lines are no coincidence. */
 const MIN_TELLING_LINE = "about ".length + 50;
+/**
+ * The options by which an earlier release's link to a library scenario differs from today's text.
+ * The scenario's heading is true of both.
+ */
+const REDUNDANT_OPTION = / (defaults=0\.12|rules=2|damage=report)\b/g;
 
 /** Returns the non-blank lines of a text, with normalized whitespace. */
 export function linesOf(text: string): string[] {
@@ -21,7 +26,7 @@ export function linesOf(text: string): string[] {
 export function stepsOf(text: string): string[] {
   return linesOf(text)
     .filter((line) => !/^(#|title|about|cites|note|expect|open|words|case)( |$)/.test(line))
-    .map((line) => line.split(" # ")[0]!);
+    .map((line) => line.split(" # ")[0]!.replace(REDUNDANT_OPTION, ""));
 }
 
 let known: { text: string; library: Entry[]; entry: Entry | undefined } | undefined;

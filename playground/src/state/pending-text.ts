@@ -3,13 +3,21 @@
 // where the reloaded page finds it.
 
 import type { Link } from "../engine/link";
+import { migrated, NEWEST_VERSION } from "../engine/text-version";
 
 const KEY = "synod.unwritten";
+
+interface Unwritten {
+  outdated?: string;
+  link?: Link;
+  /** The version of the link's text. Release 0.12 wrote version 1, and left this field out. */
+  version?: number;
+}
 
 /** Saves `link`, so that a reload opens it if the URL still has the fragment `outdated`. */
 export function saveUnwritten(outdated: string, link: Link): void {
   try {
-    sessionStorage.setItem(KEY, JSON.stringify({ outdated, link }));
+    sessionStorage.setItem(KEY, JSON.stringify({ outdated, link, version: NEWEST_VERSION }));
   } catch {
     // Storage is full or forbidden, so a reload opens the scenario that is in the URL.
   }
@@ -20,10 +28,11 @@ export function takeUnwritten(fragment: string): Link | undefined {
   try {
     const saved = sessionStorage.getItem(KEY) ?? "{}";
     sessionStorage.removeItem(KEY);
-    const { outdated, link } = JSON.parse(saved) as { outdated?: string; link?: Link };
+    const { outdated, link, version = 1 } = JSON.parse(saved) as Unwritten;
     const [came] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
     const meant = came?.type === "reload" && outdated === fragment;
-    return meant && typeof link?.text === "string" ? link : undefined;
+    if (!meant || typeof link?.text !== "string") return undefined;
+    return { ...link, text: migrated(link.text, version) };
   } catch {
     return undefined;
   }

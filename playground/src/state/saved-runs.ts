@@ -2,11 +2,12 @@
 // list, and one damaged entry cannot take the others with it. Nothing is ever evicted: when a
 // limit is reached, saving fails and says why.
 
+import { migrated, NEWEST_VERSION, versionOf } from "../engine/text-version";
+
 export const MAX_RUNS = 100;
 export const MAX_CHARACTERS = 1_000_000;
 
 const PREFIX = "synod.run.";
-const VERSION = 1;
 
 export interface SavedRun {
   key: string;
@@ -83,7 +84,8 @@ export class SavedRuns {
     if (others.reduce((sum, r) => sum + r.text.length, run.text.length) > MAX_CHARACTERS)
       throw new Error("the list is limited to a million characters; delete a run to make space");
     const { key, text, name, changed, problem } = run;
-    const stored = problem ? text : JSON.stringify({ version: VERSION, text, name, changed });
+    const version = versionOf(text);
+    const stored = problem ? text : JSON.stringify({ version, text, name, changed });
     try {
       this.storage().setItem(key, stored);
     } catch (error) {
@@ -100,13 +102,14 @@ function decode(key: string, stored: string): SavedRun {
   const unreadable: SavedRun = { key, text: stored, name: "", changed: 0, problem: "damaged" };
   try {
     const { version, text, name, changed } = JSON.parse(stored);
-    if (version > VERSION) return { ...unreadable, problem: "newer" };
+    if (version > NEWEST_VERSION) return { ...unreadable, problem: "newer" };
     const valid =
-      version === VERSION &&
+      (version === 1 || version === NEWEST_VERSION) &&
       typeof text === "string" &&
       typeof name === "string" &&
       Number.isSafeInteger(changed);
-    return valid ? { key, text, name, changed, problem: "" } : unreadable;
+    if (!valid) return unreadable;
+    return { key, text: migrated(text, version), name, changed, problem: "" };
   } catch {
     return unreadable;
   }

@@ -13,7 +13,7 @@ export interface Printed {
 
 const HEAD = "protocol paxos\nproposers P1 P2\nacceptors A1..A5\n";
 const VAST = `${HEAD}explore numbers 0..9 values red blue\n`;
-const unlinked = (picture: string) => picture.replace(/#s=1\.[^"<]+/g, "LINK");
+const unlinked = (picture: string) => picture.replace(/#s=\d\.[^"<]+/g, "LINK");
 
 /**
  * Compares the package's results with the command's. Returns the link made in this runtime, so that

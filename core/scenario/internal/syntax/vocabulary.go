@@ -71,6 +71,10 @@ func ValidateProtocol(v *Vocabulary, r *Protocol) *Error {
 	}
 
 	for i := range r.Options {
+		// An old link gets this option even where a variable stands for several protocols.
+		if o := &r.Options[i]; o.Key == "defaults" && slices.Equal(o.Values, []string{"0.12"}) {
+			continue
+		}
 		if err := words.validateOption(&r.Options[i]); err != nil {
 			err.Pos = r.Pos
 			err.Problem += v.describeOtherOwners(words, &r.Options[i])

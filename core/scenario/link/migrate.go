@@ -1,0 +1,55 @@
+package link
+
+import (
+	"regexp"
+	"strings"
+)
+
+// The page applies the rules of this file in src/engine/text-version.ts, to links and to the texts
+// that a browser has stored. Both are tested with testdata/migrations.json.
+
+var (
+	linePattern = regexp.MustCompile(`[^\r\n]+`)
+	// protocolLinePattern matches a `protocol` or `control` line, and captures the protocol's name.
+	// An option, a variable, a comment or nothing must follow, so that the prose of a lesson does
+	// not match. Like the parser, it accepts typographic spaces and the quoting of an email.
+	protocolLinePattern = regexp.MustCompile(
+		`(?i)^[>\s\p{Zs}\p{Cf}]*(?:protocol|control)[,\s\p{Zs}\p{Cf}]+([\w$][^\s\p{Zs}#.]*)` +
+			`(?:[\s\p{Zs}]*(?:$|#)|[\s\p{Zs}]+(?:\$|[^\s\p{Zs}]+=))`)
+)
+
+// changedProtocol is the start of the name multi-paxos. A word processor may replace the hyphen.
+const changedProtocol = "multi"
+
+// migrate converts a text of version 1 to version 2, so that it keeps its runs. Up to release 0.12,
+// multi-paxos had other defaults, which the option defaults=0.12 selects. The text is a scenario, a
+// lesson or a trace, and need not be valid. Its lines keep their numbers.
+func migrate(text string) string {
+	if !strings.Contains(text, changedProtocol) {
+		return text
+	}
+	return linePattern.ReplaceAllStringFunc(text, migrateLine)
+}
+
+func migrateLine(line string) string {
+	match := protocolLinePattern.FindStringSubmatchIndex(line)
+	if match == nil {
+		return line
+	}
+	start, end := match[2], match[3]
+	// A variable may stand for multi-paxos, and the other protocols ignore the option.
+	name := line[start:end]
+	if !strings.HasPrefix(name, changedProtocol) && !strings.Contains(name, "$") {
+		return line
+	}
+	return line[:end] + " defaults=0.12" + line[end:]
+}
+
+// versionOf returns the lowest version in which a text has today's meaning. Earlier releases can
+// therefore open a link unless it uses multi-paxos.
+func versionOf(text string) string {
+	if migrate(text) == text {
+		return "1"
+	}
+	return "2"
+}

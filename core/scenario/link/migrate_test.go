@@ -1,0 +1,135 @@
+package link
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario"
+)
+
+// oldLink returns the link that release 0.12 would write for a text.
+func oldLink(text string) string { return "#s=1." + Encode(text)[len("#s=1."):] }
+
+func TestTextOfVersion1IsMigratedOnce(t *testing.T) {
+	data, err := os.ReadFile("testdata/migrations.json")
+	require.NoError(t, err)
+	var migrations []struct{ Old, New string }
+	require.NoError(t, json.Unmarshal(data, &migrations))
+	require.NotEmpty(t, migrations)
+
+	for _, m := range migrations {
+		text, err := Decode(oldLink(m.Old))
+		require.NoError(t, err)
+		require.Equal(t, m.New, text)
+
+		for _, text := range []string{m.Old, m.New} {
+			shared := Link{Text: text}.String()
+			require.Equal(t, m.Old == m.New, strings.HasPrefix(shared, "#s=1."), text)
+			read, err := Decode(strings.ReplaceAll(shared, "=", "=3D"))
+			require.NoError(t, err)
+			require.Equal(t, text, read)
+		}
+	}
+}
+
+// The oracle spells out the old defaults in each line, and has no variables.
+func TestMigratedTextHasTheRunsOfTheOldDefaults(t *testing.T) {
+	changed := 0
+	for seed := range uint64(40) {
+		old, oracle := randomOldScenario(rand.New(rand.NewPCG(seed, 0)))
+		migrated, err := Decode(oldLink(old))
+		require.NoError(t, err)
+
+		want := traceHashes(t, oracle)
+		require.Equal(t, want, traceHashes(t, migrated), "seed %d:\n%s", seed, migrated)
+		if !slices.Equal(want, traceHashes(t, old)) {
+			changed++
+		}
+	}
+	require.Greater(t, changed, 30, "most runs must depend on the defaults")
+}
+
+// changedOptions lists the options whose defaults have changed. The old default comes first.
+var changedOptions = [][]string{
+	{"rules=0", "rules=1", "rules=2"},
+	{"damage=stop", "damage=report"},
+	{"repair=memory", "repair=disk"},
+}
+
+// randomProtocol returns a protocol with some options, and the same with all changed options.
+func randomProtocol(r *rand.Rand) (written, complete string) {
+	if r.IntN(4) == 0 {
+		return "textbook-log", "textbook-log"
+	}
+	written, complete = "multi-paxos", "multi-paxos"
+	for _, values := range changedOptions {
+		value := values[0]
+		if r.IntN(3) == 0 {
+			value = values[r.IntN(len(values))]
+			written += " " + value
+		}
+		complete += " " + value
+	}
+	return written, complete
+}
+
+// randomOldScenario returns a text with two cases, each with a control, and its oracle.
+func randomOldScenario(r *rand.Rand) (old, oracle string) {
+	add := func(text string) {
+		old += text
+		oracle += text
+	}
+	addProtocol := func(keyword, variable string) {
+		written, complete := randomProtocol(r)
+		oracle += keyword + " " + complete + "\n"
+		if name, options, _ := strings.Cut(written, " "); r.IntN(3) == 0 {
+			old += "each " + variable + " in " + name + "\n"
+			written = "$" + variable + " " + options
+		}
+		endings := []string{"\n", " \r\n", " # a comment\n"}
+		old += keyword + " " + written + endings[r.IntN(len(endings))]
+	}
+
+	addProtocol("protocol", "p")
+	add("seed " + strconv.Itoa(1+r.IntN(1000)) + `
+servers S1..S3
+clients C1
+machine kv
+detector accurate 5ms
+retry 300ms next
+S1 leads
+C1 sends put(k,1) get(k)
+at 200ms try disk S2 corrupts 1 record
+restart S2
+at 500ms restart S2
+crash S1
+C1 sends put(k,2) get(k) to S3
+until 1500ms
+case first
+`)
+	addProtocol("control", "q")
+	add("case second\n")
+	addProtocol("protocol", "r")
+	addProtocol("control", "s")
+	return old, oracle
+}
+
+// traceHashes returns the hash of each run of a text, including those of its controls.
+func traceHashes(t *testing.T, text string) (hashes []uint64) {
+	file, err := scenario.Parse("", text, scenario.Known())
+	require.NoError(t, err, text)
+	_, err = scenario.RunFile(file, scenario.Choice{Advance: func(run *scenario.Run) {
+		require.NoError(t, run.Finish())
+		hashes = append(hashes, run.Log.Hash())
+	}})
+	require.NoError(t, err, text)
+	require.Len(t, hashes, 4)
+	return hashes
+}

@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { deflateRawSync } from "node:zlib";
+import { fragmentIn } from "../../src/editor/file-drop";
+import { decode, encode, isCanonical, withChecksum } from "../../src/engine/link";
+import { RecentRuns, root } from "../../src/state/branches";
+import { Drafts } from "../../src/state/drafts";
+import { SavedRuns } from "../../src/state/saved-runs";
+import { memory } from "./storage";
+
+const OLD = "protocol multi-paxos\nservers S1\n";
+const MIGRATED = "protocol multi-paxos defaults=0.12\nservers S1\n";
+
+test("a link of version 1 is migrated once, in the same way as by the command", async () => {
+  const data = readFileSync("../core/scenario/link/testdata/migrations.json", "utf8");
+  for (const pair of JSON.parse(data) as { old: string; new: string }[]) {
+    const oldLink = `#s=1.${deflateRawSync(pair.old).toString("base64url")}`;
+    assert.equal((await decode(oldLink)).text, pair.new);
+    for (const text of [pair.old, pair.new]) {
+      const shared = withChecksum(await encode(text));
+      assert.equal(shared.startsWith("#s=1."), pair.old === pair.new, text);
+      assert.ok(isCanonical(shared));
+      assert.equal(fragmentIn(`https://example.test/${shared}`), shared);
+      assert.equal((await decode(shared)).text, text);
+    }
+  }
+});
+
+test("a saved run of version 1 is migrated once, and a new one is not", () => {
+  const stored = JSON.stringify({ version: 1, text: OLD, name: "", changed: 1 });
+  const storage = memory({ "synod.run.1-2": stored });
+  const saved = new SavedRuns(() => storage);
+  saved.rename("synod.run.1-2", "Mine");
+  saved.save(OLD, undefined, 2);
+  assert.deepEqual(
+    saved.list().map((run) => run.text),
+    [OLD, MIGRATED],
+  );
+});
+
+test("a draft of version 1 is migrated once, and an edit can remove the option", () => {
+  const storage = memory({ "synod.draft.1.5.a": OLD, "synod.last-draft": "synod.draft.1.5.a" });
+  const drafts = new Drafts(() => storage);
+  const reloaded = () => new Drafts(() => storage).list().map((draft) => draft.text);
+  let draft = drafts.open(drafts.last()!.text);
+  assert.deepEqual(reloaded(), [MIGRATED]);
+  for (const text of [OLD, "protocol paxos\n", OLD]) {
+    draft = drafts.save(draft, text);
+    assert.deepEqual(reloaded(), [text]);
+  }
+});
+
+test("a draft of version 1 survives if the storage is too full to migrate it", () => {
+  const storage = memory({ "synod.draft.1.5.a": OLD });
+  storage.setItem = () => assert.fail("the quota is exceeded");
+  new Drafts(() => storage).open(MIGRATED);
+  assert.equal(new Drafts(() => storage).last()?.text, MIGRATED);
+});
+
+test("the branches that release 0.12 left in a tab are migrated once", () => {
+  const storage = memory({ "synod.branches": JSON.stringify([root(OLD, 0).branches]) });
+  new RecentRuns(storage).save([]);
+  assert.equal(new RecentRuns(storage).exchange([], MIGRATED).branches.length, 1);
+});
