@@ -188,28 +188,6 @@ func TestWebSocketAndJSONAPIsCheckCredentials(t *testing.T) {
 	g.post(200, "/v3/kv/put", ann, "Authorization", "Bearer "+u.token("ann"))
 }
 
-func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
-	t.Parallel()
-	n := newReplicaAtLevel(t, nil, -1)
-	ctx := metadata.AppendToOutgoingContext(t.Context(), "token", "old")
-	u := &authFixture{serve(t, n), t, n}
-	level := func() uint16 {
-		store, _, err := n.State()
-		require.NoError(t, err)
-		return store.Level()
-	}
-	u.ok(u.Put(ctx, "k", "v"))
-	u.ok(u.AuthDisable(ctx))
-	_, err := u.AuthEnable(ctx)
-	require.ErrorIs(t, err, rpctypes.ErrRootUserNotExist)
-	require.Zero(t, level())
-	u.ok(pb.NewMaintenanceClient(u.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
-		Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_CORRUPT, MemberID: 1}))
-	require.EqualValues(t, 1, level())
-	u.ok(u.RoleAdd(ctx, "r"))
-	require.EqualValues(t, 2, level())
-}
-
 func TestClientLogsInAgainAfterItsPasswordHashChanges(t *testing.T) {
 	t.Parallel()
 	u := newAuthFixture(t)

@@ -18,19 +18,13 @@ import (
 // newReplica opens node 1, either alone or configured to bootstrap a cluster with others.
 func newReplica(t testing.TB, others map[paxos.NodeID]string) Node {
 	t.Helper()
-	return newReplicaAtLevel(t, others, node.DefaultInitialLevel)
-}
-
-// newReplicaAtLevel is like newReplica, with a value for node.Config.InitialLevel.
-func newReplicaAtLevel(t testing.TB, others map[paxos.NodeID]string, level int) Node {
-	t.Helper()
 	peers := map[paxos.NodeID]string{1: "127.0.0.1:2380"} // nobody dials it
 	maps.Copy(peers, others)
 	// The flight recorder is off because it samples by time: on a slow machine it records every
 	// command, which would change the number of allocations per request.
 	n, err := node.Open(node.Config{Dir: t.TempDir(), Cluster: "test", Node: 1, Peers: peers,
 		SegmentBytes: 16 << 20, Election: 50 * time.Millisecond, ClientURLs: []string{"http://a"},
-		FlightBytes: -1, InitialLevel: level})
+		FlightBytes: -1})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })
 	return FromNode(n)

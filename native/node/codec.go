@@ -15,13 +15,10 @@ import (
 // remembers, covers every command that one node may have pending.
 var storeLimits = kv.Limits{Sessions: 64, Window: 2 * base.PendingCommands, ReplyBytes: 512}
 
-// The feature levels to which a node raises its cluster automatically, when it first needs the
-// feature. Package kv lists the features of each level.
-const (
-	alarmFeatureLevel      = 1 // also removes the store's own limit on its size
-	memberPlanFeatureLevel = 2
-	witnessFeatureLevel    = 3
-)
+// baseFeatureLevel is the feature level to which every cluster raises itself. Unlike kv.Level, it
+// must be a level that all admitted peers support, so that a cluster can be downgraded. Package kv
+// lists the features of each level.
+const baseFeatureLevel = kv.LargeLevel
 
 // storeCodec implements base.Codec for the store's commands and files.
 type storeCodec struct{}
@@ -32,10 +29,8 @@ var storeFormatDescriptor = base.Format{
 	Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
 		storeLimits.Sessions, storeLimits.Window, storeLimits.ReplyBytes, storeLimits.Leases,
 		storeLimits.Bytes),
-	Level:        kv.Level,
-	PlanLevel:    memberPlanFeatureLevel,
-	WitnessLevel: witnessFeatureLevel,
-	RemovalLevel: kv.LargeLevel,
+	Level:     kv.Level,
+	BaseLevel: baseFeatureLevel,
 }
 
 var noopCommand = kv.AppendRequest(nil, &kv.Request{

@@ -54,9 +54,7 @@
 //
 // When its quota is exhausted, a node rejects puts and lease grants with kv.NoSpace and raises an
 // alarm. The alarm is a log entry that makes all nodes reject such commands, regardless of their
-// own quotas, until an operator clears it. If an older node prevents the alarm from being raised,
-// only this node rejects the commands. All nodes then reject them at 2 GiB, the store's built-in
-// limit.
+// own quotas, until an operator clears it.
 //
 // The versions that a compaction makes obsolete are freed gradually by the following commands, in
 // the same way on every replica. The leader proposes further commands for that purpose, in
@@ -87,6 +85,6 @@
 //
 // A command that older nodes could not execute requires a higher cluster feature level, and fails
 // with [ErrOlderNode] while such a node is a member. Once the level is raised, an older program is
-// refused with a [LevelError]. Package kv explains how to assign a level to a new feature. A new
-// cluster begins at Config.InitialLevel.
+// refused with a [LevelError]. Package kv explains how to assign a level to a new feature. Every
+// cluster raises itself to level 4 as soon as it has a leader, even while a voter is down.
 package node

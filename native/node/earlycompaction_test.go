@@ -16,7 +16,7 @@ import (
 
 func TestEarlyCompactionDiscardsNoMoreThanItMust(t *testing.T) {
 	store, random := kv.New(storeLimits), rand.New(rand.NewPCG(1, 2))
-	store.Apply(encode(kv.Request{Op: kv.OpLevel, Level: alarmFeatureLevel}), nil)
+	store.Apply(encode(kv.Request{Op: kv.OpLevel, Level: baseFeatureLevel}), nil)
 	for range 100 {
 		key := strconv.Itoa(random.IntN(8))
 		store.Apply(put(key, strings.Repeat("v", random.IntN(500))), nil)

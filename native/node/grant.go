@@ -3,29 +3,16 @@ package node
 import (
 	"bytes"
 	"context"
-	"fmt"
 
 	"github.com/synodlab/synod/core/kv"
 )
 
-// grantLease implements Do for a lease grant. If the store has reached its built-in limit on the
-// number of leases, grantLease removes that limit by raising the feature level. After that, only
-// the quota limits leases.
+// grantLease implements Do for a lease grant.
 func (n *Node) grantLease(ctx context.Context, command []byte) (response []byte, err error) {
-	for range 2 {
-		if r := decodeGrantWithoutID(command); r != nil {
-			response, err = n.grantWithRandomID(ctx, r, n.cfg.Env.Random)
-		} else {
-			response, err = n.engine.Do(ctx, bytes.Clone(command))
-		}
-		if err != nil || responseCode(response) != kv.TooManyLeases {
-			break
-		}
-		if err := n.engine.UseLevel(ctx, kv.LargeLevel); err != nil {
-			return nil, fmt.Errorf("more than %d leases: %w", n.Stats().Leases, err)
-		}
+	if r := decodeGrantWithoutID(command); r != nil {
+		return n.grantWithRandomID(ctx, r, n.cfg.Env.Random)
 	}
-	return response, err
+	return n.engine.Do(ctx, bytes.Clone(command))
 }
 
 // decodeGrantWithoutID returns the decoded request if command grants a lease without specifying its

@@ -22,13 +22,13 @@ func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 	knows := map[paxos.NodeID]uint16{1: next, 2: next, 3: kv.Level, 4: kv.Level}
 	c := newCluster(t, 3, func(c *Config) {
 		c.SnapshotBytes, c.Join = 16<<10, c.Node == 4
-		c.maxFeatureLevel, c.InitialLevel = knows[c.Node], -1
+		c.maxFeatureLevel = knows[c.Node]
 	})
 	c.startAll()
 	leader := c.leader()
 	follower := leader%3 + 1
 	do(t, c.nodes[1], put("k", "v"))
-	require.Zero(t, c.nodes[1].featureLevel(), "nothing needs one")
+	require.EqualValues(t, baseFeatureLevel, c.nodes[1].featureLevel(), "nothing needs more")
 	_, err := c.nodes[1].Do(t.Context(), encode(kv.Request{Op: kv.OpLevel, Level: 1}))
 	require.ErrorIs(t, err, ErrReserved)
 	awaitBlocked := func(why string) {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -128,14 +127,4 @@ func CheckWitnessURL(text string) error { return member.CheckWitnessURL(text) }
 // address file is damaged.
 func KeptPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
 	return peer.SavedPeers(dir)
-}
-
-// UseLevel raises the cluster's feature level (see package kv), unless it is already high enough.
-// A command raises the level that it needs by itself, but only while all voters are running.
-// Releases that do not support the level can no longer take part afterwards.
-func (n *Node) UseLevel(ctx context.Context, level uint16) error {
-	if level > n.cfg.Codec.Format().Level {
-		return fmt.Errorf("%w: this node does not support feature level %d", ErrOlderNode, level)
-	}
-	return n.engine.UseLevel(ctx, level)
 }

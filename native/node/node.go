@@ -32,7 +32,6 @@ type Node struct {
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
 	reclaiming           atomic.Bool               // the work of reclaimSpace is running
 	historyAge           atomic.Int64              // see runningStateMachine.HistoryAge
-	refusedBytes         atomic.Int64              // the last write that did not fit at level 0
 	noSpaceLogLimiter    warningLimiter            // for the warning that the NOSPACE alarm failed
 	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed
 }
@@ -74,7 +73,6 @@ func Open(c Config) (*Node, error) {
 	m := &runningStateMachine{
 		stateMachine:    n.machine,
 		node:            n,
-		initialLevel:    uint16(max(cmp.Or(c.InitialLevel, DefaultInitialLevel), 0)),
 		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormatDescriptor.Level),
 	}
 	if n.engine, err = engine.Open(cfg, m); err != nil {

@@ -13,13 +13,12 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// planMember announces a future member with PlanMember. It retries until all nodes have reported
-// that their version supports this.
+// planMember announces a future member with PlanMember. It retries until there is a leader.
 func (c *cluster) planMember(address string, learner bool) (p Plan) {
 	var err error
 	c.eventually("a plan", func() bool {
 		p, err = c.nodes[1].PlanMember(c.t.Context(), []string{address}, learner)
-		return !errors.Is(err, ErrOlderNode) && !errors.Is(err, ErrNoLeader)
+		return !errors.Is(err, ErrNoLeader)
 	})
 	require.NoError(c.t, err)
 	return p

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -83,4 +84,20 @@ func TestRemovalOfANodeClearsOnlyItsOwnQuotaAlarm(t *testing.T) {
 		})
 		c.eventually("the alarm", func() bool { return c.nodes[1].Stats().Alarms == noSpaceOf(1) })
 	}
+}
+
+// fillQuota writes keys until not even a tiny one fits.
+func (c *cluster) fillQuota() {
+	for _, size := range []int{1000, 1} {
+		for i := 0; ; i++ {
+			r := putOfSize(fmt.Sprintf("fill/%d/%d", size, i), size)
+			if c.execute(1, encode(r)).Code == kv.NoSpace {
+				break
+			}
+		}
+	}
+}
+
+func deleteAndCompact(t *testing.T, n *Node) {
+	do(t, n, compactCommand(do(t, n, deleteFillKeys()).Revision))
 }

@@ -29,7 +29,7 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	if isInternalCommand(command) {
 		return nil, ErrReserved
 	}
-	if err := n.engine.UseLevel(ctx, kv.LevelNeeded(command)); err != nil {
+	if err := n.engine.UseLevel(ctx, levelNeeded(command)); err != nil {
 		return nil, err
 	}
 
@@ -55,10 +55,14 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 // nearly all commands can.
 func (n *Node) canProposeOnFastPath(command []byte) bool {
 	state := n.machine.latestSummary.Load()
-	return !isInternalCommand(command) && kv.LevelNeeded(command) <= state.featureLevel &&
+	return !isInternalCommand(command) && levelNeeded(command) <= state.featureLevel &&
 		n.hasSpace(&state.stats, int64(len(command))) && kv.OpOf(command) != kv.OpLeaseGrant &&
 		len(command) <= n.cfg.Limits.EntryBytes && state.isCheap(command)
 }
+
+// levelNeeded returns the feature level that a client's command waits for. Below the base level,
+// the store has limits of its own, and a compaction frees less.
+func levelNeeded(command []byte) uint16 { return max(kv.LevelNeeded(command), baseFeatureLevel) }
 
 // isInternalCommand reports whether only the node itself may propose a command.
 func isInternalCommand(command []byte) bool {

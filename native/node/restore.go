@@ -22,8 +22,7 @@ func NewBuilder() *kv.Builder {
 // Restore creates the data directory of a new cluster with the keys, leases, users and roles of s,
 // which must have been built with NewBuilder. This node is the only voter. Other nodes can join it
 // and be added with Change. The cluster gets a new ID, so nodes of any other cluster cannot take
-// part, even if they have the same state. Config.InitialLevel applies when the directory is first
-// opened.
+// part, even if they have the same state.
 //
 // The store resumes at a revision that is taken from the clock, above all that the old cluster or
 // an earlier restore has used, so fencing tokens keep rising. Its history is compacted there, which

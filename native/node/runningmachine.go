@@ -15,13 +15,11 @@ type runningStateMachine struct {
 	*stateMachine
 	node            *Node
 	maxFeatureLevel uint16 // the highest supported feature level
-	initialLevel    uint16
 	nextUpkeepAt    paxos.Time
 }
 
 var _ interface {
 	base.QuickMachine
-	base.InitialLeveler
 	base.NoteSharer
 	base.EmptinessReporter
 	base.SpaceLimiter
@@ -58,9 +56,6 @@ func (m *runningStateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 	m.node.saveQuotaAlarm(slot)
 	return m.stateMachine.Freeze(slot)
 }
-
-// InitialLevel implements base.InitialLeveler.
-func (m *runningStateMachine) InitialLevel() uint16 { return m.initialLevel }
 
 // IsEmpty implements base.EmptinessReporter.
 func (m *runningStateMachine) IsEmpty() bool {

@@ -1,10 +1,8 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"log/slog"
-	"math"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -40,13 +38,6 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		return nil, nil // the store reports malformed commands itself
 	}
 
-	// On a full disk, a compaction at the current revision must free the keys deleted in that
-	// revision, because no write can create a later one. That requires a higher feature level, so
-	// try to raise it. If that fails, finishCompaction frees them in a way that watches can see.
-	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().AnyVoterLow() {
-		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
-	}
-
 	added := r.PutBytes() + kept
 	if r.Op == kv.OpLeaseGrant {
 		added = quotaBytesPerLease
@@ -76,27 +67,20 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		s = n.Stats() // refresh, because the read may have waited for a compaction
 	}
 
-	if n.machine.latestSummary.Load().featureLevel == 0 && !n.fitsAtLevelZero(&s, added) {
-		n.awaitReclaimedSpace(ctx, added)
-		s = n.Stats()
+	if !n.quotaAllows(&s, added) {
+		s = n.awaitFreedSpace(ctx, added)
 	}
 	if !n.quotaAllows(&s, added) {
 		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
-
-	if s.Bytes+added > n.sizeLimitUpgradeThreshold() {
-		// Lift the store's built-in size limit by raising the feature level. If an older node
-		// prevents that, the limit stays in force.
-		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
-	}
 	return nil, nil
 }
 
 // refuseCommandIfItAddsData returns a NoSpace response if the command may add data, and nil
-// otherwise. It lets putSpacer pass, which serves to free space.
+// otherwise.
 func (n *Node) refuseCommandIfItAddsData(command []byte) []byte {
-	if !commandAddsData(command) || bytes.Equal(command, putSpacer) {
+	if !commandAddsData(command) {
 		return nil
 	}
 	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: n.Stats().Revision})
@@ -139,22 +123,7 @@ func snapshotGrowth(r *kv.Request, keptBytes int64) (growth int64) {
 // checks for space.
 func (n *Node) hasSpace(s *kv.Stats, putBytes int64) bool {
 	most := putBytes + quotaBytesPerLease
-	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) &&
-		s.Bytes+most <= n.sizeLimitUpgradeThreshold() && !n.engine.Space().AnyVoterLow()
-}
-
-// sizeLimitUpgradeThreshold returns the store size at which the node must raise the feature level
-// to remove the store's built-in size limit. If the quota exceeds that limit, the result leaves a
-// margin for the commands in flight.
-func (n *Node) sizeLimitUpgradeThreshold() int64 {
-	limit := n.machine.builtinSizeLimit
-	switch q := n.quota.configuredBytes; {
-	case n.machine.latestSummary.Load().featureLevel >= alarmFeatureLevel:
-		return math.MaxInt64
-	case q < 0 || q > limit:
-		return limit - limit/8
-	}
-	return limit
+	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) && !n.engine.Space().AnyVoterLow()
 }
 
 // raiseNoSpaceAlarm raises the NOSPACE alarm, which makes all nodes refuse commands that add data.

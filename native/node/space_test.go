@@ -31,15 +31,14 @@ func putOfSize(key string, size int) kv.Request {
 func TestExhaustedQuotaStopsWritesOnAllNodes(t *testing.T) {
 	t.Parallel()
 	quota := map[paxos.NodeID]int64{1: 11_000, 2: 0, 3: -1}
-	c := newCluster(t, 3, func(c *Config) { c.QuotaBytes, c.InitialLevel = quota[c.Node], -1 })
+	c := newCluster(t, 3, func(c *Config) { c.QuotaBytes = quota[c.Node] })
 	c.startAll()
 	c.leader()
 	for i := range 9 {
 		require.Equal(t, kv.OK, doRequest(t, c.nodes[1], putOfSize(fmt.Sprint(i), 1000)).Code)
 	}
-	require.Zero(t, c.nodes[1].featureLevel())
 	on := kv.Alarms{NoSpace: 1 << 1}
-	c.eventually("the alarm, which waits for all nodes to have met", func() bool {
+	c.eventually("the alarm", func() bool {
 		require.Equal(t, kv.NoSpace, doRequest(t, c.nodes[1], putOfSize("more", 1000)).Code)
 		alarms, err := c.nodes[3].readAlarms(t.Context())
 		require.NoError(t, err)
@@ -87,7 +86,7 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	on := kv.Alarms{Corrupt: 1 << 1}
 	n.onStoresDiverged(1 << 1)
 	// The store shows the alarm before the status counts its slot. It is the third, after those of
-	// the lease and of the feature level.
+	// the feature level and of the lease.
 	c.eventually("the alarm", func() bool {
 		s := n.Status()
 		return s.Store.Alarms == on && s.Applied >= 3 && s.Applied == s.Chosen
@@ -105,21 +104,6 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	require.Equal(t, 1, n.Status().Store.Leases)
 	doRequest(t, n, kv.Request{Op: kv.OpAlarm, Clear: on})
 	c.eventually("the lease to end", func() bool { return n.Status().Store.Leases == 0 })
-}
-
-// TestOutgrowingTheBuiltInSizeLimitRaisesTheFeatureLevel lowers the store's built-in limit, which
-// is normally 2 GiB and applies at feature level 0.
-func TestOutgrowingTheBuiltInSizeLimitRaisesTheFeatureLevel(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes, c.InitialLevel = 1<<40, -1 })
-	c.startAll()
-	c.leader()
-	n := c.nodes[1]
-	n.machine.builtinSizeLimit = 2000
-	require.Equal(t, kv.OK, doRequest(t, n, putOfSize("a", 1000)).Code)
-	require.Zero(t, n.featureLevel())
-	require.Equal(t, kv.OK, doRequest(t, n, putOfSize("b", 1000)).Code)
-	require.EqualValues(t, 1, n.featureLevel())
 }
 
 func TestTraceDescribesAlarmCommandsByAlarmTypeAndNode(t *testing.T) {

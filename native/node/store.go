@@ -17,10 +17,9 @@ import (
 type stateMachine struct {
 	storeCodec
 
-	cfg              *base.Config
-	onBatchApplied   func(took time.Duration) // may be nil
-	builtinSizeLimit int64                    // the store's built-in size limit at feature level 0
-	costLimits       writeCostLimits
+	cfg            *base.Config
+	onBatchApplied func(took time.Duration) // may be nil
+	costLimits     writeCostLimits
 
 	mu             sync.Mutex
 	store          *kv.Store
@@ -61,7 +60,7 @@ type storeSummary struct {
 
 func newStateMachine(cfg *base.Config) *stateMachine {
 	s := kv.New(storeLimits)
-	m := &stateMachine{cfg: cfg, store: s, builtinSizeLimit: s.Limits().Bytes}
+	m := &stateMachine{cfg: cfg, store: s}
 	m.leaseExpirer.clock = &m.leaseClock
 	m.leaseClock.electionTimeout = cfg.Election
 	m.compactor.schedule.nextCheckAt = paxos.Never

@@ -268,10 +268,6 @@ func (c *processCluster) freeTheStore() {
 		_, err := client.Delete(ctx, fmt.Sprintf("/services/web/%08d", thousand),
 			clientv3.WithPrefix())
 		require.NoError(c.t, err)
-		// At feature level 0, a compaction keeps what its own revision has deleted.
-		if _, err := client.Put(ctx, "k", "v"); err != nil {
-			require.ErrorIs(c.t, err, rpctypes.ErrNoSpace)
-		}
 		now, err := client.Get(ctx, "k")
 		require.NoError(c.t, err)
 		_, err = client.Compact(ctx, now.Header.Revision, clientv3.WithCompactPhysical())

@@ -50,7 +50,7 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	c, ctx := newTLSCluster(t), t.Context()
 	start := func(number int) {
 		c.start(number, append(c.tlsFlags("node-"+strconv.Itoa(number)), "--snapshot-mib", "1",
-			"--bcrypt-cost", "4", "--initial-feature-level", "0")...)
+			"--bcrypt-cost", "4")...)
 	}
 	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
 	for i := range 3 {
@@ -116,9 +116,6 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	require.Contains(t, member("client", "replace", "3", "--wait", "1m"), "no user has the name")
 	holdsAt(3)
 	require.Contains(t, member("root", "lead", "1", "--user", "ann:"+password), "permission denied")
-	require.Contains(t, command("level", "root", "raise", "4", "--user", "ann:"+password),
-		"permission denied")
-	require.Contains(t, command("level", "root", "--user", "ann:"+password), "feature level 2;")
 	require.Contains(t, member("root", "replace", "3", "--wait", "1m"), "era 2")
 
 	dir := filepath.Join(t.TempDir(), "data")

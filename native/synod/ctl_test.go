@@ -114,7 +114,7 @@ func TestEveryCommandFindsTheClusterInTheSameWay(t *testing.T) {
 	commands := func() []string {
 		dir := t.TempDir()
 		return []string{"put k v", "get k", "del k", "ctl alarm list", "status", "member list",
-			"du", "level", "bench --total 1", "revert --prefix k", "trace --out " + dir + "/trace",
+			"du", "bench --total 1", "revert --prefix k", "trace --out " + dir + "/trace",
 			"backup " + dir + "/backup", "ctl snapshot save " + dir + "/snapshot"}
 	}
 	list := "SYNOD_ENDPOINT=" + c.addrs[1].client + "," + c.addrs[0].client
@@ -169,7 +169,7 @@ func TestCtlSaysThatTheClusterCannotServe(t *testing.T) {
 func TestUnreadableCertificateKeepsItsReleasedExitCodes(t *testing.T) {
 	t.Parallel()
 	missing := filepath.Join(t.TempDir(), "missing")
-	for command, code := range map[string]int{"status": 1, "member list": 1, "level": 1, "trace": 1,
+	for command, code := range map[string]int{"status": 1, "member list": 1, "trace": 1,
 		"backup -": 2, "bench": 2} {
 		out := runLine(t, code, command+" --endpoint unixs:"+missing+" --cacert "+missing+".crt")
 		require.Contains(t, out, missing+".crt")

@@ -155,7 +155,7 @@ func TestRevokingANodesCertificateEndsItsConnections(t *testing.T) {
 func TestRaisedSizeLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	c := newProcessCluster(t, "--initial-feature-level", "0")
+	c := newProcessCluster(t)
 	c.startAll()
 	open := func(number int) *clientv3.Client {
 		client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.addrs[number-1].client},

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -98,32 +97,4 @@ func upgradeUnderLoad(t *testing.T, old string) {
 		restartWith(1, "")
 		restartWith(2, "")
 	})
-}
-
-// A voter that runs release 0.2 supports neither large commands nor disconnecting removed nodes.
-// Both features must stay disabled until that voter is upgraded.
-func TestNewFeaturesStayDisabledUntilAllVotersAreUpgraded(t *testing.T) {
-	t.Parallel()
-	c := newProcessCluster(t, "--election", "400ms")
-	c.programs[1] = buildReleased(t, "0.2")
-	c.start(1, "--max-request-bytes", "4MiB")
-	c.start(2)
-	c.start(3)
-	client, large := c.client(1), strings.Repeat("v", 1800<<10)
-	put(t, c.client(3), "k", "v")
-	put(t, client, "k", "v")
-	_, err := client.Put(t.Context(), "large", large)
-	require.ErrorContains(t, err, "node 2")
-	c.awaitLevelOutput(1, "node 2 runs an older version", "raise", "4")
-	c.awaitLevelOutput(2, "release 0.3 or earlier", "raise", "4")
-
-	c.member(1, "remove", "3")
-	put(t, c.client(3), "k", "as a learner")
-	require.NoError(t, c.stop(2))
-	c.programs[1] = ""
-	c.start(2)
-	c.eventually("node 3 to say that it is out", func() bool {
-		return strings.Contains(c.httpGet(3, "/healthz"), "was removed")
-	})
-	put(t, client, "large", large)
 }

@@ -84,27 +84,6 @@ func TestSizeLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 	})
 }
 
-func TestSizeLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) {
-	t.Parallel()
-	c := newProcessCluster(t)
-	c.start(1)
-	c.start(2, "--initial-feature-level", "0")
-	c.start(3)
-	put(t, c.client(1), "k", "v")
-	put(t, c.client(3), "k", "v")
-	for number := 2; number <= 3; number++ {
-		put(t, c.client(number), "k", "v")
-		require.NoError(t, c.stop(number))
-		if number == 3 {
-			require.NoError(t, os.RemoveAll(c.dataDir(number)))
-		}
-		c.start(number, "--max-txn-ops", "1024")
-		put(t, c.client(number), "k", "v")
-	}
-	require.NoError(t, c.stop(1))
-	require.NotContains(t, c.nodes[0].log.String(), "uses a feature level")
-}
-
 func TestAdminCommandsConnectOverUnixSocketsWithOrWithoutTLS(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)

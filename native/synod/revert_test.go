@@ -156,7 +156,7 @@ func (f *revertFixture) undo(output string) {
 func TestRevertUndoesAMistakeAndNothingElse(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f := newRevertFixture(t, "", "--max-txn-ops", "50", "--initial-feature-level", "0")
+	f := newRevertFixture(t, "", "--max-txn-ops", "50")
 	ctx := t.Context()
 	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
 	f.fill(300)
@@ -204,7 +204,6 @@ func TestRevertUndoesAMistakeAndNothingElse(t *testing.T) {
 	f.requireContents(want)
 	f.undo(out)
 	f.requireContents(skipping)
-	require.Contains(t, requireExit(t, 0, "level", "--endpoint", f.addrs[1].client), "level 0;")
 
 	put(t, f.etcd, hostile+"'", "a mistake")
 	r, err := f.etcd.Put(ctx, hostile+"'", "another")

@@ -19,7 +19,6 @@ func TestMistakenCommandSuggestsTheIntendedOne(t *testing.T) {
 		"member delete 2":                 "did you mean remove?",
 		"disk verfy data":                 "did you mean verify?",
 		"cert rnew":                       "did you mean renew?",
-		"level rase 4":                    "did you mean raise?",
 		"ctl user lsit":                   "did you mean list?",
 		"help membr":                      "did you mean member?",
 		"delete":                          "\tdel\n",

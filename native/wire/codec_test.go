@@ -11,8 +11,9 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 	h := helloOf(3)
 	h.Incarnation, h.Level, h.Purpose = 5, 6, ForBulk
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
-	h.Messages, h.InitialLevelBelow = 1, 3
-	later := append(appendHelloFieldHeader(h.AppendTo(nil), 99, 3), "new"...)
+	h.Messages = 1
+	unused := append(appendHelloFieldHeader(h.AppendTo(nil), helloKeyUnused, 2), 1, 0)
+	later := append(appendHelloFieldHeader(unused, 99, 3), "new"...)
 	got, err := DecodeHello(later)
 	require.NoError(t, err, "a field of a later version is passed over")
 	require.Equal(t, h, got)

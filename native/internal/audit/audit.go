@@ -15,7 +15,6 @@
 //   - alarm-raise, alarm-disarm: alarm, member
 //   - member-add, member-add-witness, member-promote, member-replace, member-update, member-remove,
 //     member-lead, member-keep: member
-//   - level-raise: to
 //   - backup, when a download begins: revision
 //
 // # Fields of the audit log

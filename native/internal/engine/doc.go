@@ -285,5 +285,6 @@
 // handshakes. Otherwise the command fails with ErrOlderNode. Once the level is raised, a program
 // that does not support it is refused by its peers and cannot open the data directory. New frame
 // types need no feature level, because they are sent only to nodes whose handshakes announce a
-// frame revision that includes them. A new cluster may begin at a higher level (initiallevel.go).
+// frame revision that includes them. A cluster raises itself to the base level, which all peers
+// support, without asking them (baselevel.go).
 package engine

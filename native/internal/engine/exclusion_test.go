@@ -20,9 +20,8 @@ func (f *fixture) newMemberRemovals() (*memberRemovalTracker, *[]member.Removal)
 	var proposed []member.Removal
 	k := &memberRemovalTracker{cfg: f.Config, loopTurn: f.Turn, replica: f.Replica,
 		applyQueue: f.queue, storage: f.storage, peers: f.peers, roster: roster,
-		onChange:     func() {},
-		featureLevel: peer.NewFeatureLevel(f.Context, f.peers, roster),
-		propose:      func(r member.Removal) { proposed = append(proposed, r) }}
+		onChange: func() {},
+		propose:  func(r member.Removal) { proposed = append(proposed, r) }}
 	k.load()
 	return k, &proposed
 }
@@ -58,18 +57,6 @@ func TestFollowerProposesAMemberRemovalUntilItIsRecorded(t *testing.T) {
 	f.recordRemoval(3)
 	k.proposeNextRemoval()
 	require.Empty(t, k.Pending)
-}
-
-func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
-	f := newFixture(t)
-	k, proposed := f.newMemberRemovals()
-	k.addPending(removalOf(4), 0)
-	for level := range 2 {
-		f.network.peers[2].Hello.Level = uint16(level)
-		f.Turn.Now += second
-		k.proposeNextRemoval()
-		require.Len(t, *proposed, level)
-	}
 }
 
 func TestMemberRemovalSeenDuringCatchUpIsNotProposedAgain(t *testing.T) {

@@ -124,7 +124,7 @@ type fakeMachine struct {
 }
 
 func (*fakeMachine) Format() base.Format {
-	return base.Format{Magic: "synodts1", Level: 1, RemovalLevel: 1}
+	return base.Format{Magic: "synodts1", Level: 1}
 }
 
 func (*fakeMachine) Summary() base.Summary    { return base.Summary{} }

@@ -138,16 +138,15 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 		nodeOverloaded: l.overloaded,
 	}
 	l.memberRemovals = &memberRemovalTracker{
-		cfg:          cfg,
-		loopTurn:     c.Turn,
-		replica:      c.Replica,
-		applyQueue:   l.applyQueue,
-		storage:      l.storage,
-		peers:        l.peers,
-		roster:       l.roster,
-		featureLevel: l.featureLevel,
-		propose:      func(r member.Removal) { cfg.Env.Go(func() { n.proposeRemoval(r) }) },
-		onChange:     func() { l.reportStatusAt = 0 },
+		cfg:        cfg,
+		loopTurn:   c.Turn,
+		replica:    c.Replica,
+		applyQueue: l.applyQueue,
+		storage:    l.storage,
+		peers:      l.peers,
+		roster:     l.roster,
+		propose:    func(r member.Removal) { cfg.Env.Go(func() { n.proposeRemoval(r) }) },
+		onChange:   func() { l.reportStatusAt = 0 },
 	}
 	l.lowSpace = newLowSpaceTracker(c, l.peers, l.storage.Space)
 	l.leaderOutages = newLeaderOutageTracker(c, l.peers)
@@ -160,14 +159,6 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.memberChanges.OnTransfer = l.onManualTransfer
 	l.leaderTransfers = request.NewTransfers(c, l.peers, &l.clients, l.pickNextLeader)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
-	l.initialLevel = &initialLevel{
-		cfg:        cfg,
-		replica:    c.Replica,
-		applyQueue: l.applyQueue,
-		storage:    l.storage,
-		roster:     l.roster,
-		proposals:  l.proposals,
-	}
 	l.firstSnapshot = &firstSnapshot{
 		cfg:         cfg,
 		replica:     c.Replica,

@@ -51,7 +51,7 @@ type eventLoop struct {
 	leaderPolicy *placement.Policy
 
 	catchUp        *catchUpBuffer
-	initialLevel   *initialLevel
+	baseLevelRise  baseLevelRise
 	firstSnapshot  *firstSnapshot
 	memberRemovals *memberRemovalTracker
 	lowSpace       *lowSpaceTracker
@@ -230,7 +230,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	if now >= l.nextTickAt {
 		l.replica.Tick(now)
 	}
-	levelRises := l.initialLevel.advance(now)
+	levelRises := l.raiseToBaseLevel(now)
 
 	l.lowSpace.updateWriteRefusal()
 
@@ -252,9 +252,8 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	}
 
 	lacksState := l.firstSnapshot.advance(now)
-	// A founder becomes ready only at the initial level, so that its first client has all features.
+	// A node catches up only at the base level, so that its first client does not wait for that.
 	if !levelRises && !lacksState && l.readiness.Check() {
-		l.initialLevel.onReady(now)
 		l.reportStatusAt = 0
 	}
 }
@@ -448,7 +447,7 @@ func (l *eventLoop) startReplica() {
 	l.replica.Start(l.currentTurn.Now)
 	l.rivals.Load()
 	l.proposals.NewClient()
-	l.initialLevel.begin(l.currentTurn.Now, l.readiness.Fresh())
+	l.storage.ClearRestored()
 	l.firstSnapshot.begin()
 	l.nextTickAt = l.currentTurn.Now
 	l.leaderOutages.startMeasuring()

@@ -223,7 +223,7 @@ func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 // was replaced.
 func (n *Node) compareAndSwapMemberPlans(ctx context.Context, old string,
 	memo []byte) (bool, error) {
-	if err := n.UseLevel(ctx, n.cfg.Codec.Format().PlanLevel); err != nil {
+	if err := n.UseLevel(ctx, n.cfg.Codec.Format().BaseLevel); err != nil {
 		return false, err
 	}
 	response, err := n.Do(ctx, n.cfg.Codec.MemoCommand([]byte(old), memo))

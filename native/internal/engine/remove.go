@@ -126,7 +126,7 @@ func (n *Node) proposeRemoval(r member.Removal) {
 	defer cancel()
 	// If any step below fails, the event loop calls proposeRemoval again later.
 	defer n.inbox.queueCall(n.loop.memberRemovals.onProposalDone)
-	if n.UseLevel(ctx, n.cfg.Codec.Format().RemovalLevel) != nil || n.Read(ctx, nil) != nil {
+	if n.UseLevel(ctx, n.cfg.Codec.Format().BaseLevel) != nil || n.Read(ctx, nil) != nil {
 		return
 	}
 	s := n.Status()

@@ -91,8 +91,7 @@ type loadService struct {
 func (loadService) Open(p *Process, c *base.Config, adjust func(*base.Config)) error {
 	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
-		SegmentBytes: c.SegmentBytes, Logger: c.Logger,
-		InitialLevel: -1} // the bottleneck would also delay the command that raises the level
+		SegmentBytes: c.SegmentBytes, Logger: c.Logger}
 	base.SetOverride(&config, adjust)
 	n, err := node.Open(config)
 	if err == nil {

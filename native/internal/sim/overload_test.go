@@ -136,8 +136,8 @@ func TestOverloadThatBeginsWithoutALeaderDoesNotReduceThroughput(t *testing.T) {
 }
 
 func TestOverloadControlAdmitsSlowWritesWithALongDeadline(t *testing.T) {
-	b := bottleneck{impose: func(p *Plan) { p.ApplyTime = 12 * time.Second }}
-	runLoad(t, b, func(l *loadTest) {
+	runLoad(t, bottleneck{impose: func(*Plan) {}}, func(l *loadTest) {
+		l.Plan.ApplyTime = 12 * time.Second // only now, because it would delay the cluster's start
 		for i := range 6 {
 			l.send(paxos.NodeID(1+i%2), 1, 3*time.Minute)
 			l.sleep(5 * time.Second)

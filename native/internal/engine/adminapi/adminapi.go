@@ -20,7 +20,6 @@ type Backend interface {
 	// These are the methods of engine.Node.
 	Change(ctx context.Context, c member.Change, witness string) (paxos.Governed, error)
 	Keep(ctx context.Context, node paxos.NodeID) error
-	UseLevel(ctx context.Context, level uint16) error
 	FlightFiles() ([]string, error)
 	ReadFlightFile(name string) ([]byte, error)
 }

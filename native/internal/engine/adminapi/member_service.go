@@ -25,13 +25,10 @@ import (
 // know.
 const MemberMethod = "/synod.Members/Ask"
 
-// RaiseLevel is the operation that raises the feature level to MemberRequest.Level.
-const RaiseLevel = "raise level"
-
 // Keep is the operation that makes the answering node serve regardless of rival clusters.
 const Keep = "keep"
 
-// MemberRequest asks for the member list, a membership change or a higher feature level.
+// MemberRequest asks for the member list or a membership change.
 type MemberRequest struct {
 	Op      string `json:"op"`
 	Node    uint8  `json:"node,omitempty"`
@@ -41,7 +38,6 @@ type MemberRequest struct {
 	WaitMS  int64  `json:"wait_ms,omitempty"`
 	Witness string `json:"witness,omitempty"`
 	Address string `json:"address,omitempty"`
-	Level   uint16 `json:"level,omitempty"`
 }
 
 // MemberAnswer describes the newest configuration and the nodes that are connected.
@@ -162,10 +158,6 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 			return nil, changeError(err)
 		}
 		return listMembers(n, nil), nil
-	case RaiseLevel:
-		answer, err := raiseFeatureLevel(ctx, n, r.Level)
-		notice.ActorOf(ctx).Record("level-raise", err == nil, slog.Int("to", int(r.Level)))
-		return answer, err
 	}
 
 	op, known := memberOpsByName[r.Op]
@@ -196,25 +188,6 @@ func changeError(err error) error {
 		return &Error{FailedPrecondition, refused.Why}
 	}
 	return &Error{Unavailable, err.Error()}
-}
-
-func raiseFeatureLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {
-	if level > n.View().Self.MaxLevel {
-		return nil, &Error{
-			InvalidArgument,
-			fmt.Sprintf("this node does not support feature level %d", level),
-		}
-	}
-	switch err := n.UseLevel(ctx, level); {
-	case errors.Is(err, base.ErrOlderNode):
-		return nil, &Error{
-			FailedPrecondition,
-			fmt.Sprintf("the level was not raised: %v; start or upgrade that node", err),
-		}
-	case err != nil:
-		return nil, &Error{Unavailable, err.Error()}
-	}
-	return listMembers(n, nil), nil
 }
 
 // listMembers returns the members that a node knows. After a membership change, the caller also

@@ -36,8 +36,9 @@ type Format struct {
 	// Digest describes the state machine's settings that must be the same on all nodes. It is part
 	// of the hash that nodes compare when they connect (see Config.Digest).
 	Digest string
-	// Level is the highest feature level that this program supports. The other three fields are the
-	// levels that a cluster needs for announcing membership changes in advance, for using a
-	// witness, and for shutting out removed disks.
-	Level, PlanLevel, WitnessLevel, RemovalLevel uint16
+	// Level is the highest feature level that this program supports.
+	Level uint16
+	// BaseLevel is the level to which a cluster raises itself as soon as it has a leader. Every
+	// release that is admitted as a peer must support it.
+	BaseLevel uint16
 }

@@ -78,13 +78,6 @@ type UserMachine interface {
 var ErrEmptySnapshot = errors.New(
 	"the machine has applied commands, but its snapshot is empty or unchanged; call Group.Snapshot if that is correct")
 
-// An InitialLeveler wants a new cluster to begin at a feature level other than 0. Its
-// Summary.Revision must exceed 1 once a client has written to it.
-type InitialLeveler interface {
-	// InitialLevel returns the highest level at which this node lets a new cluster begin.
-	InitialLevel() uint16
-}
-
 // A LevelExplainer has its own wording for errors about feature levels.
 type LevelExplainer interface {
 	// TooOld returns the error for a program that does not support the feature level in use.

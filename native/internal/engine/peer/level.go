@@ -46,7 +46,8 @@ func (f *FeatureLevel) Follow(level uint16, where string) {
 // handshake. A recently connected node with an older version also blocks the level, because it may
 // come back.
 func (f *FeatureLevel) CheckUsable(level uint16) error {
-	if level <= f.current { // the level has been raised in the meantime
+	// The level may have been raised in the meantime, and every peer supports the base level.
+	if level <= max(f.current, f.cfg.Codec.Format().BaseLevel) {
 		return nil
 	}
 	r := f.replica
@@ -94,31 +95,6 @@ func (r *Roster) raiseFeatureLevel(level uint16) (olderAdmitted bool) {
 		r.lowestAdmittedLevel = level
 	}
 	return olderAdmitted
-}
-
-// InitialLevel returns the highest feature level that every founder accepts for a new cluster, and
-// that every known node supports. If a founder has not connected yet, known is false, and the level
-// is only an upper bound.
-func (r *Roster) InitialLevel(founders paxos.NodeSet) (level uint16, known bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	level = r.ownHello.Level
-	known = true
-	for id := range paxos.NodeID(paxos.MaxNodes) {
-		h := &r.peerHellos[id]
-		if id == r.cfg.Node {
-			h = &r.ownHello
-		}
-		if h.Node == 0 {
-			known = known && !founders.Has(id)
-			continue
-		}
-		level = min(level, h.Level)
-		if founders.Has(id) && h.InitialLevelBelow != 0 {
-			level = min(level, h.InitialLevelBelow-1)
-		}
-	}
-	return level, known
 }
 
 // SupportedLevel returns the feature level in a node's last handshake, or 0 if it has never

@@ -12,8 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// incompleteMarkerText is the content of datafile.Incomplete. Releases up to 0.5 write version
-// 1, and check just whether the file exists.
+// incompleteMarkerText is the content of datafile.Incomplete. Only its existence matters.
 const incompleteMarkerText = "synod incomplete 2\n" +
 	"This directory has not held the whole state of its cluster yet.\n"
 
@@ -29,8 +28,6 @@ type Readiness struct {
 	catchUpRead *Read         // the pending read that detects catch-up, or nil
 	catchUpLSN  paxos.LSN     // INCOMPLETE is removed once this record is durable; 0 afterwards
 
-	fresh bool // see Fresh
-
 	caughtUp atomic.Bool // a leader has confirmed a read of this process
 }
 
@@ -42,10 +39,6 @@ func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
 // CaughtUp reports whether this process has caught up at least once. Any goroutine may call it.
 func (r *Readiness) CaughtUp() bool { return r.caughtUp.Load() }
 
-// Fresh reports whether the disk had never held the complete state when the node started, and is
-// known not to come from release 0.5 or earlier.
-func (r *Readiness) Fresh() bool { return r.fresh }
-
 // Reached returns a channel that is closed once the disk has held the cluster's state.
 func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 
@@ -54,17 +47,14 @@ func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 // complete after a crash.
 func (r *Readiness) Load(isNew bool) error {
 	files := r.storage.SideFiles
-	r.fresh = isNew
 	if isNew {
 		return files.WriteNow(datafile.Incomplete, []byte(incompleteMarkerText))
 	}
-	b, err := files.Load(datafile.Incomplete)
+	_, err := files.Load(datafile.Incomplete)
+	// Even an unreadable file marks the disk as incomplete.
 	if errors.Is(err, fs.ErrNotExist) { // complete, or written by a version without this file
 		close(r.ready)
-		return nil
 	}
-	// Even an unreadable file marks the disk as incomplete.
-	r.fresh = string(b) == incompleteMarkerText
 	return nil
 }
 

@@ -24,10 +24,6 @@ func Run(seed uint64, o sim.Options) *sim.Result {
 	o.ChecksAccount = true
 	return sim.Run(seed, o, func(w *sim.World) sim.Service {
 		s := newKVWorkload(w).(*kvWorkload)
-		// A third of the runs begin at level 0, like the clusters of earlier releases.
-		if seed%3 != 0 {
-			s.initialLevel = node.DefaultInitialLevel
-		}
 		if o.Idle {
 			s.historyRetention = 0 // the commands that compact the history would keep a node busy
 		}
@@ -46,7 +42,6 @@ type kvWorkload struct {
 	linearizabilityChecker *sim.Ledger
 	historyRetention       time.Duration // how long nodes retain old revisions; 0 means forever
 	sendsLargeRequests     bool          // some requests are too large for one log entry
-	initialLevel           int           // as in node.Config
 
 	referenceStore      *kv.Store
 	expectedWatchEvents []kv.Event // all events, including those that the nodes have compacted
@@ -68,7 +63,6 @@ func newKVWorkload(w *sim.World) sim.Writer {
 		referenceStore:         reference,
 		historyRetention:       sim.Pick(w.Random, 0, 0, 3*time.Second),
 		sendsLargeRequests:     w.Chance(3),
-		initialLevel:           -1, // scripts and damage cases begin with an empty log
 		nextWatchPosition:      kv.Position{Revision: 1},
 		eventsByKey:            map[string][]kv.Event{},
 		leases:                 map[int64]*trackedLease{},
@@ -91,7 +85,6 @@ func (w *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Conf
 		TraceValues:   c.TraceValues,
 		Logger:        c.Logger,
 		KeepFor:       w.historyRetention,
-		InitialLevel:  w.initialLevel,
 		QuotaBytes:    w.world.Plan.QuotaBytes,
 	}
 	base.SetOverride(&config, adjust)

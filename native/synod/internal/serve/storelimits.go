@@ -18,7 +18,7 @@ import (
 // etcd has too have the same names.
 type storeLimitFlags struct {
 	quotaBytes, maxRequestBytes      cli.Size
-	maxTxnOps, initialLevel          int
+	maxTxnOps                        int
 	maxWriteWork, historyMinimum     time.Duration
 	compactionMode, historyRetention string
 }
@@ -39,8 +39,6 @@ func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
 		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number of hours (of revisions in revision mode); 0 disables this regular compaction")
 	flags.DurationVar(&f.historyMinimum, "auto-compaction-minimum", 0,
 		"above 95% of the quota, compact the oldest history until the store is below 80%, but keep at least this `DURATION` of it; 0 turns this off, so writes stop instead")
-	flags.IntVar(&f.initialLevel, "initial-feature-level", node.DefaultInitialLevel,
-		"feature `LEVEL` at which a new or restored cluster begins; use 0 if nodes of release 0.1 or 0.2 must join later; it has no effect on an existing cluster")
 }
 
 // requestLimits validates and returns the request limits.
@@ -62,12 +60,6 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 		return fmt.Errorf("--max-write-work %v: must not be negative", f.maxWriteWork)
 	}
 	c.MaxWriteWork = cmp.Or(f.maxWriteWork, -1)
-
-	if f.initialLevel < 0 || f.initialLevel > kv.Level {
-		return fmt.Errorf("--initial-feature-level %d: must be from 0 to %d", f.initialLevel,
-			kv.Level)
-	}
-	c.InitialLevel = cmp.Or(f.initialLevel, -1)
 
 	if err := cli.CheckHistoryMinimum(f.historyMinimum); err != nil {
 		return err
