@@ -314,6 +314,7 @@ func TestUnreadableEndOfTheLogIsReportedAndRescued(t *testing.T) {
 			args := []string{"restore", "--survivor", "old", "--data-dir", restored}
 			out, _ = runTraced(t, dir, fails, args...)
 			require.Contains(t, out, "THIS DISK IS DAMAGED")
+			require.NotContains(t, out, "start those nodes")
 			accept := strings.Fields(regexp.MustCompile(`--accept-loss \d+`).FindString(out))
 			out, code = runTraced(t, dir, fails, slices.Concat(args, accept)...)
 			t.Log(out)

@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -208,26 +207,4 @@ func (c Condition) followsFrom(cause Condition) bool {
 				(c.From == cause.To && c.To == cause.From)))
 	}
 	return false
-}
-
-// explainNoLeader says what a cluster needs in order to elect a leader.
-func (c *Cluster) explainNoLeader() Condition {
-	voters := c.nodes(func(m *Member) bool { return m.Voter })
-	replaced := c.nodes(func(m *Member) bool { return m.OtherDisk })
-	present := voters & c.Running() &^ replaced
-	found := NoLeader.Saying("no leader is known: writes are blocked")
-	if present.Len() >= c.Quorum {
-		return found.Advising(
-			"enough voters are running, so solve the other problems; if there are none, wait for the election")
-	}
-	absent := voters &^ present
-	needed := c.Quorum - present.Len()
-	wanted := nodesText(absent)
-	if needed < absent.Len() { // otherwise one lost disk would seem to call for the rescue
-		wanted = fmt.Sprintf("at least %d of %s", needed, wanted)
-	}
-	return found.Advising(
-		"a leader needs %d of the %d voting disks, so bring back %s with the data that voted last. "+
-			"Only if too many of those disks are lost for good, stop all nodes, and run %s on the directory with the highest revision, preferring a voter's in a tie",
-		c.Quorum, voters.Len(), wanted, rescue)
 }

@@ -177,6 +177,30 @@ func TestAssessmentNamesCausesWithPossibleRemedies(t *testing.T) {
 	}
 }
 
+func TestMissingLeaderIsNotBlamedOnVotersThatAreRunning(t *testing.T) {
+	for name, c := range map[string]struct {
+		changes     []change
+		why, advice string
+	}{
+		"two are down": {[]change{down(2), down(3), has(1, LostVotes)},
+			"down or unreachable", "bring back"},
+		"two are wiped": {[]change{wiped(2), wiped(3)}, "missing from nodes 2, 3", "bring back"},
+		"two are damaged": {[]change{has(1, LostVotes), has(3, Salvaging)},
+			"damaged files on nodes 1, 3", "all voters are running"},
+		"one is damaged, and one is down": {[]change{has(1, LostVotes), down(3)},
+			"damaged files on node 1", "bring back node 3"},
+		"one is damaged": {[]change{has(1, LostVotes)}, "no election", "wait for the election"},
+	} {
+		cluster := newCluster(3, append(c.changes, noLeader)...)
+		require.Contains(t, cluster.WhyNoLeader(), c.why, name)
+
+		found := cluster.Assess().Problems[0]
+		require.Equal(t, NoLeader, found.Name, name)
+		require.Contains(t, found.Do, c.advice, name)
+		require.Equal(t, strings.Contains(c.why, "damaged"), strings.Contains(found.What, c.why), name)
+	}
+}
+
 func TestSlowLinkIsOneNoteAndChangesNoVerdict(t *testing.T) {
 	slow := func(from, to paxos.NodeID, ms int64) change {
 		return func(c *Cluster) {

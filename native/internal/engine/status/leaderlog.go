@@ -20,30 +20,23 @@ const (
 
 // leaderChangeLogger logs leader changes, at a limited rate. The zero value is ready to use.
 type leaderChangeLogger struct {
-	lastLogged       paxos.NodeID  // the leader in the last log line, or 0
-	unloggedChanges  int           // leader changes seen since that line
-	lastSeen         paxos.NodeID  // the leader at the last call of update
-	nextLogAt        paxos.Time    // the earliest time for the next line
-	backoff          time.Duration // after the next line
-	leaderlessSince  paxos.Time    // when the leader went missing
-	leaderless       bool          // no leader is known
-	warnedLeaderless bool          // the missing leader has been logged
+	lastLogged      paxos.NodeID  // the leader in the last log line, or 0
+	unloggedChanges int           // leader changes seen since that line
+	lastSeen        paxos.NodeID  // the leader at the last call of update
+	nextLogAt       paxos.Time    // the earliest time for the next line
+	backoff         time.Duration // after the next line
+	leaderlessSince paxos.Time    // when the leader went missing
+	leaderless      bool          // no leader is known
+	loggedCause     string        // of the missing leader; "" unless that has been logged
+	nextWarningAt   paxos.Time    // the earliest time to log a cause
 }
 
 // update records the current leader, which is NoNode if none is known, and logs it if necessary.
-// The round is that of the leader's ballot.
+// The round is that of the leader's ballot, and whyNone explains a missing leader.
 func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader paxos.NodeID,
-	round uint64) {
+	round uint64, whyNone func() string) {
 	if leader == paxos.NoNode {
-		if !l.leaderless {
-			l.leaderless = true
-			l.leaderlessSince = now
-		}
-		if !l.warnedLeaderless && now-l.leaderlessSince >= paxos.Time(noLeaderWarnAfter) {
-			l.warnedLeaderless = true
-			log.Warn("no leader is known: a majority of the voters is down or unreachable",
-				"for", time.Duration(now-l.leaderlessSince).Round(time.Second))
-		}
+		l.noteMissingLeader(log, now, whyNone)
 		return
 	}
 
@@ -53,7 +46,7 @@ func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader pax
 		l.unloggedChanges++
 	}
 
-	alreadyLogged := leader == l.lastLogged && !l.warnedLeaderless
+	alreadyLogged := leader == l.lastLogged && l.loggedCause == ""
 	if alreadyLogged || now < l.nextLogAt {
 		return
 	}
@@ -71,5 +64,26 @@ func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader pax
 	notice.Log(log, "node "+strconv.Itoa(int(leader))+" leads", attrs...)
 	l.lastLogged = leader
 	l.unloggedChanges = 0
-	l.warnedLeaderless = false
+	l.loggedCause = ""
+}
+
+// noteMissingLeader warns if the leader has been missing for long. It warns again if the cause
+// changes, as it does when the absent voters return with damaged files.
+func (l *leaderChangeLogger) noteMissingLeader(log *slog.Logger, now paxos.Time,
+	why func() string) {
+	if !l.leaderless {
+		l.leaderless = true
+		l.leaderlessSince = now
+		l.nextWarningAt = now + paxos.Time(noLeaderWarnAfter)
+	}
+	if now < l.nextWarningAt {
+		return
+	}
+
+	l.nextWarningAt = now + paxos.Time(noLeaderWarnAfter)
+	if cause := why(); cause != l.loggedCause {
+		l.loggedCause = cause
+		log.Warn("no leader is known: "+cause,
+			"for", time.Duration(now-l.leaderlessSince).Round(time.Second))
+	}
 }

@@ -17,12 +17,13 @@ func TestLeaderChangesAreLoggedWithARateLimit(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	var l leaderChangeLogger
 	now, round := paxos.Time(0), uint64(0)
+	cause := "voters are down"
 	// see reports a leader twice a second, as a node does, and returns the log output.
 	see := func(leader paxos.NodeID, lasts time.Duration) string {
 		out.Reset()
 		round++
 		for end := now + paxos.Time(lasts); now < end; now += paxos.Time(time.Second / 2) {
-			l.update(log, now, leader, round)
+			l.update(log, now, leader, round, func() string { return cause })
 		}
 		return out.String()
 	}
@@ -33,7 +34,9 @@ func TestLeaderChangesAreLoggedWithARateLimit(t *testing.T) {
 	require.Empty(t, see(paxos.NoNode, 9*time.Second))
 	lost := see(paxos.NoNode, time.Hour)
 	require.Equal(t, 1, strings.Count(lost, "\n"), lost)
-	require.Contains(t, lost, `level=WARN msg="no leader is known`)
+	require.Contains(t, lost, `level=WARN msg="no leader is known: voters are down"`)
+	cause = "files are damaged"
+	require.Equal(t, 1, strings.Count(see(paxos.NoNode, time.Hour), cause), "the cause has changed")
 	require.Contains(t, see(3, time.Hour), "node 3 leads", "logged after a warning")
 
 	lines := 0

@@ -235,11 +235,6 @@ func (r *Reporter) expectsLeaderSoon() bool {
 // Report updates the members and conditions in the status, and returns the new status. It also
 // reports the node's state to the logger, the live feed and the peers.
 func (r *Reporter) Report(all []wire.PeerStatus) *Status {
-	if r.replica.IsOpen() {
-		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
-			liveLeaderBallot(r.replica).Round())
-	}
-
 	members := r.peers.Members(all)
 	for i := range members {
 		members[i].Priority = int(r.Priority(members[i].Node))
@@ -268,6 +263,11 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	r.leadership.update(&r.lastStatus)
 	s := r.lastStatus
 	r.mu.Unlock()
+
+	if r.replica.IsOpen() {
+		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
+			liveLeaderBallot(r.replica).Round(), func() string { return s.Observed().WhyNoLeader() })
+	}
 
 	r.peers.Announce(all, members)
 	if r.cfg.Feed != nil {

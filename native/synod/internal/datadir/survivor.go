@@ -158,14 +158,21 @@ func (f *restoreFlags) describeSurvivingNode(out io.Writer, s *storage.Survivor,
 	if n := s.Members.Voters().Len(); n > 0 {
 		voters = fmt.Sprint(n)
 	}
+	alternative := `If a majority of their disks is readable and
+undamaged, start those nodes instead, which loses nothing unless they are old copies or hold a wrong
+state. Damaged voters may elect no leader even though all are running, and "synod status" says so.
+In that case, or if too few disks are left,`
+	if s.Damage != "" {
+		alternative = `The damage may keep them from electing a
+leader even though all are running, and "synod status" says so. If they do elect one, you need no
+restore. If they do not, or if too few disks are left,`
+	}
 	fmt.Fprintf(out, `
 A CLUSTER RESTORED FROM ONE DISK CAN LACK ACKNOWLEDGED WRITES: any write that was only on the
-other disks is lost. The old cluster had %s voters. If a majority of their disks is still readable,
-start those nodes instead, which loses nothing unless they are old copies or hold a wrong state.
-Otherwise use the disk with the highest %s.
+other disks is lost. The old cluster had %s voters. %s use the disk with the highest %s.
 
 Never start a node of the old cluster again, including this one: it would serve stale data next to
 the new cluster. Keep the old data where nothing will start it, until you have checked the new
 cluster and made a backup of it.
-`, voters, unit)
+`, voters, alternative, unit)
 }
