@@ -119,13 +119,14 @@
 //   - A [Frontend] withholds its HTTP/2 handshake, unless the client sends a request anyway. gRPC
 //     clients use their other endpoints meanwhile. A server from [NewServer] cannot do that.
 //   - A call that needs the cluster waits before it is proposed, and so does a new watch (see
-//     startupwait.go). Without a leader, it fails as soon as it would at a running node.
+//     startupwait.go). They also wait while there is no leader, unless they require one.
 //   - The rules above still apply, except that requiring a leader is no reason for a refusal while
 //     the node has one. The streams of other clients end with "not ready" instead of "no leader",
 //     so that they resume.
 //
-// The waiting ends after 20 s without a leader, after two minutes in any case, and early if the
-// node lacks space or needs an operator (see startup.go).
+// Both kinds of waiting end after two minutes, and early if the node lacks space or cannot catch up
+// without an operator. A node without a leader completes its handshakes after at most 20 s, so that
+// tools can read its data, but it still holds the calls (see startup.go).
 //
 // # What etcd's Go client sees
 //

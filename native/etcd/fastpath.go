@@ -80,7 +80,7 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	w.startedAt = time.Now()
 
 	local, ok := w.decode(message, &r)
-	mayBeHeld := !local && !h.node.CaughtUp() // see holdUnary
+	mayBeHeld := !local && h.node.startup.lasts() // see holdUnary
 	if !ok || mayBeHeld || lacksRequiredLeader(h.node, c.Header) ||
 		(h.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
 		h.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {

@@ -76,7 +76,7 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	})
 	f.rpcHandle = f.rpcServer.Handle()
 	if startup := set.serviceBase.node.startup; startup != nil {
-		f.rpcServer.StayQuietUntil(startup.over)
+		f.rpcServer.StayQuietUntil(startup.silence)
 	}
 
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,

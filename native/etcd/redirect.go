@@ -75,7 +75,7 @@ func (b serviceBase) needsCluster(ctx context.Context, method string, request an
 func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
 	header := metadataLookupFunc(ctx)
-	catchingUp := b.node.startup.isCatchingUp()
+	starting := b.node.startup.lasts()
 	p := b.node.period.Load()
 	login, isLogin := r.(*pb.AuthenticateRequest)
 	deadline, limited := ctx.Deadline()
@@ -93,21 +93,21 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 			return (&authServer{b}).repeatLogin(ctx, login)
 		}
 		return answer, err
-	case requiresLeader(header) && !catchingUp:
+	case requiresLeader(header) && !b.node.startup.isCatchingUp():
 		return nil, rpctypes.ErrGRPCNoLeader
 	case !isGoClient(header): // it may not retry
 		return next(ctx, r)
 	}
 
-	// A proxy may open a new connection for each attempt, which a long catch-up would use up.
+	// A proxy may open a new connection for each attempt, which a long start would use up.
 	connection := connectionOf(ctx)
-	if catchingUp {
+	if starting {
 		connection = connectionID{}
 	}
 	returning, forget := p.returning.note(ctx, connection, info.FullMethod, r)
 	err := rpctypes.ErrGRPCNoLeader
 	switch {
-	case returning && catchingUp: // the client has no better endpoint, so holdUnary lets it wait
+	case returning && starting: // the client has no better endpoint, so holdUnary lets it wait
 		answer, err := next(ctx, r)
 		if mayBeForWatch && status.Code(err) == codes.Unavailable {
 			return nil, errRetryLogin

@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -13,9 +12,9 @@ import (
 // This file decides for how long a node that has just started keeps its clients waiting.
 
 const (
-	// maxStartupWithoutLeader limits the wait at a node that has no leader. It may hold the only
-	// copy of the data, which tools must be able to read.
-	maxStartupWithoutLeader = 20 * time.Second
+	// maxSilenceWithoutLeader limits the wait for a handshake at a node that has no leader. It may
+	// hold the only copy of the data, which tools must be able to read.
+	maxSilenceWithoutLeader = 20 * time.Second
 	// maxStartup applies even with a leader, because an unforeseen fault may prevent the catch-up.
 	maxStartup = 2 * time.Minute
 	// firstContactTime is how long a new process may take to hear from its peers.
@@ -30,8 +29,8 @@ var (
 		health.DiskUnwritable, health.SnapshotFailed,
 		health.Removed, health.StoppedByRival, health.Duplicate, health.Diverged,
 	}
-	// obstaclesWithoutLeader need an operator only if the node finds no leader. For example, every
-	// node with a new disk has one of the first two until a peer connects.
+	// obstaclesWithoutLeader may need an operator if the node finds no leader, so they end the
+	// silence. The calls still wait, because the cause may be a peer that is about to start.
 	obstaclesWithoutLeader = []health.Name{
 		health.NotBootstrapped, health.NotJoined, health.NewDisk, health.DiskReturned,
 		health.PeerRefused, health.NoAddress, health.CertificateExpired, health.Rival,
@@ -45,14 +44,12 @@ type startup struct {
 	serviceBase
 	stopped <-chan struct{} // closed when the server stops
 
-	// over is done once new clients no longer wait. A server that stops leaves it as it is, so that
-	// it attracts no clients at its last moment.
-	over context.Context
-	// released is closed once the waiting calls may proceed.
-	released chan struct{}
-	// leaderLost holds a channel that is closed while the node has lacked a leader for longer than
-	// an election takes.
-	leaderLost atomic.Pointer[chan struct{}]
+	// silence is done once new connections get their handshake, and hold once the calls that need
+	// the cluster may proceed. A server that stops leaves both as they are, so that it attracts no
+	// clients at its last moment.
+	silence, hold context.Context
+	// leaderLost ends the wait of the calls that require a leader.
+	leaderLost *sharedCheck
 
 	memory waitingMemory
 }
@@ -63,49 +60,30 @@ func (b serviceBase) beginStartup(ctx context.Context) *startup {
 	if b.node.CaughtUp() {
 		return nil
 	}
-	over, end := context.WithCancel(context.Background())
-	s := &startup{
-		serviceBase: b,
-		stopped:     ctx.Done(),
-		over:        over,
-		released:    make(chan struct{}),
+
+	hold, endHold := context.WithCancel(context.Background())
+	silence, endSilence := context.WithCancel(hold)
+	s := &startup{serviceBase: b, stopped: ctx.Done(), silence: silence, hold: hold}
+	s.leaderLost = &sharedCheck{
+		interval:    leaderCheckInterval,
+		minDuration: b.node.scaleByElectionTimeout(maxLeaderlessTime),
+		holds:       func() bool { return !s.hasLeader() },
 	}
 	s.memory.freeBytes = b.requestBudgetBytes()
 	s.memory.usedBytes = map[connectionID]int{}
-	s.leaderLost.Store(new(make(chan struct{})))
-	go s.run(end)
+
+	go s.run(endSilence, endHold)
 	return s
 }
 
-// lasts reports whether new clients have to wait. s may be nil.
-func (s *startup) lasts() bool { return s != nil && s.over.Err() == nil }
+// lasts reports whether the calls that need the cluster have to wait. s may be nil.
+func (s *startup) lasts() bool { return s != nil && s.hold.Err() == nil }
 
 // isCatchingUp reports whether the startup lasts, and the node has a leader. s may be nil.
 func (s *startup) isCatchingUp() bool { return s.lasts() && s.hasLeader() }
 
-// run calls end when the startup is over, and then releases the waiting calls.
-func (s *startup) run(end func()) {
-	if !s.awaitEnd() {
-		return
-	}
-	end()
-
-	// Without a leader, a released call would begin its wait for one again. Let it use up the wait
-	// that it has begun instead.
-	patience := s.node.scaleByElectionTimeout(base.LeaderWait) + monitorTick
-	for ended := time.Now(); s.hasLostLeader() && time.Since(ended) < patience; {
-		if !s.pause(s.nextChanges()) {
-			return
-		}
-		if s.hasLeader() || base.Closed(s.node.Done()) {
-			break
-		}
-	}
-	close(s.released)
-}
-
-// awaitEnd waits until the startup is over, and reports false if the server stops first.
-func (s *startup) awaitEnd() bool {
+// run ends the silence and the hold when they are due, unless the server stops first.
+func (s *startup) run(endSilence, endHold func()) {
 	scale := s.node.scaleByElectionTimeout
 	began := time.Now()
 	leaderlessSince := began // zero while there is a leader
@@ -124,31 +102,47 @@ func (s *startup) awaitEnd() bool {
 		default:
 			leaderless = time.Since(leaderlessSince)
 		}
-		s.setLeaderLost(leaderless >= electionTime)
 
-		obstacle := s.obstacle()
-		var cause string
-		switch {
 		// A node that is still unavailable would turn away the clients that have waited for it.
-		case s.node.CaughtUp() && !s.node.unavailable(), base.Closed(s.node.Done()):
-			return true
-		case obstacle != "":
-			cause = obstacle
-		case leaderless >= maxStartupWithoutLeader:
-			cause = "it has had no leader for " + maxStartupWithoutLeader.String()
-		case time.Since(began) >= maxStartup:
-			cause = "it has been starting for " + maxStartup.String()
+		if (s.node.CaughtUp() && !s.node.unavailable()) || base.Closed(s.node.Done()) {
+			endHold()
+			return
 		}
-		if cause != "" {
+		if cause := s.reasonToGiveUp(time.Since(began)); cause != "" {
 			s.node.logger().Info("this node no longer keeps clients waiting for its start",
 				"because", cause)
-			return true
+			endHold()
+			return
+		}
+
+		if s.silence.Err() == nil && leaderless >= min(electionTime, maxSilenceWithoutLeader) {
+			if cause := s.reasonToEndSilence(leaderless); cause != "" {
+				s.node.logger().Info("this node no longer keeps clients waiting to connect",
+					"because", cause)
+				endSilence()
+			}
 		}
 
 		if !s.pause(changes) {
-			return false
+			return
 		}
 	}
+}
+
+// reasonToGiveUp says why no client should wait for the catch-up any longer, or returns "".
+func (s *startup) reasonToGiveUp(waited time.Duration) string {
+	if waited >= maxStartup {
+		return "it has been starting for " + maxStartup.String()
+	}
+	return s.describeAnyOf(obstacles)
+}
+
+// reasonToEndSilence says why a node without a leader should let clients connect, or returns "".
+func (s *startup) reasonToEndSilence(leaderless time.Duration) string {
+	if leaderless >= maxSilenceWithoutLeader {
+		return "it has had no leader for " + maxSilenceWithoutLeader.String()
+	}
+	return s.describeAnyOf(obstaclesWithoutLeader)
 }
 
 // nodeChanges holds channels that are closed when a node's state next changes.
@@ -171,11 +165,10 @@ func (s *startup) pause(next nodeChanges) bool {
 	return true
 }
 
-// obstacle describes a condition because of which clients should not wait, or returns "".
-func (s *startup) obstacle() string {
+// describeAnyOf describes one of the named conditions that the node has, or returns "".
+func (s *startup) describeAnyOf(names []health.Name) string {
 	for _, c := range s.node.conditions() {
-		if slices.Contains(obstacles, c.Name) ||
-			(s.hasLostLeader() && slices.Contains(obstaclesWithoutLeader, c.Name)) {
+		if slices.Contains(names, c.Name) {
 			return c.What
 		}
 	}
@@ -186,16 +179,4 @@ func (s *startup) obstacle() string {
 func (s *startup) hasLeader() bool {
 	return s.node.Status().LeaderID != 0 &&
 		!s.node.conditions().Has(health.LeaderUnreachable)
-}
-
-func (s *startup) hasLostLeader() bool { return base.Closed(*s.leaderLost.Load()) }
-
-func (s *startup) setLeaderLost(lost bool) {
-	switch {
-	case lost == s.hasLostLeader():
-	case lost:
-		close(*s.leaderLost.Load())
-	default:
-		s.leaderLost.Store(new(make(chan struct{})))
-	}
 }

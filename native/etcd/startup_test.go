@@ -284,28 +284,64 @@ func requireFailsAfter(t *testing.T, wait time.Duration, want error,
 	require.InDelta(t, wait.Seconds(), time.Since(began).Seconds(), 2*monitorTick.Seconds())
 }
 
-func TestCallAtAStartingNodeWithoutALeaderFailsAsSoonAsAnyOther(t *testing.T) {
-	// The second call is still waiting when the startup ends.
-	for _, delay := range []time.Duration{0, maxStartupWithoutLeader - time.Second} {
+func TestCallsWaitForNodesThatStartMuchLater(t *testing.T) {
+	for _, condition := range []health.Name{health.NoLeader, health.NotBootstrapped} {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			c.nodes[0].condition.Store(condition)
 			c.nodes[0].restart(troubleNoLeader)
-			put := putOn(c.proxyClient(), 0)
-			time.Sleep(delay)
-			requireFailsAfter(t, 0, rpctypes.ErrGRPCNoLeader, requiringLeader(put))
-			requireFailsAfter(t, base.LeaderWait, rpctypes.ErrGRPCNoLeader, put)
+			time.AfterFunc(100*time.Second, c.heal)
+			patient := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Hour})
+			direct, proxy := c.plainClientWith(1, roundRobin, patient), c.proxyClient()
+
+			var all sync.WaitGroup
+			for name, call := range map[string]func(context.Context) error{
+				"direct put": putOn(direct, 0),
+				"put":        putOn(proxy, 0),
+				"watch":      watchOn(proxy),
+				"Go put":     goPut(c.proxiedGoClient(1)),
+			} {
+				for _, delay := range []time.Duration{0, 2 * untilUnavailable, time.Minute} {
+					all.Go(func() {
+						time.Sleep(delay)
+						assert.Zero(t, countFailures(time.Millisecond, 0, call), "%s after %v", name, delay)
+					})
+				}
+			}
+			all.Wait()
+			require.EqualValues(t, 3*3*3, c.nodes[0].commandCount(), "each write is executed once")
 		})
 	}
 }
 
-func TestWaitingCallOutlastsAnElectionButNotTheLossOfAQuorum(t *testing.T) {
+func TestCallWithoutADeadlineFailsIfNoLeaderComes(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleNoLeader)
+		put := putOn(c.proxyClient(), 0)
+		requireFailsAfter(t, 0, rpctypes.ErrGRPCNoLeader, requiringLeader(put))
+		requireFailsAfter(t, maxStartup+base.LeaderWait, rpctypes.ErrGRPCNoLeader, put)
+	})
+}
+
+// In a busy cluster, a node that has caught up once must still fetch what was written meanwhile.
+func TestFastPathHoldsCallsUntilTheNodeIsAvailable(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].restart(troubleLeaderLink)
+		time.Sleep(untilUnavailable)
+		c.nodes[0].starting.Store(false)
+		time.AfterFunc(15*time.Second, c.heal)
+		require.NoError(t, putOn(c.proxyClient(), 0)(t.Context()))
+	})
+}
+
+func TestCallThatRequiresALeaderOutlastsAnElectionButNotTheLossOfAQuorum(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		n := c.nodes[0]
 		n.restart(troubleLeaderLink)
 		time.AfterFunc(7500*time.Millisecond, func() { n.setTrouble(troubleNoLeader) })
 		time.AfterFunc(8500*time.Millisecond, func() { n.setTrouble(troubleLeaderLink) })
-		time.AfterFunc(30*time.Second, func() { n.setTrouble(troubleNoLeader) })
-		requireFailsAfter(t, 30*time.Second+unavailableAfter, rpctypes.ErrGRPCNoLeader,
-			putOn(c.proxyClient(), 0))
+		time.AfterFunc(30*time.Second-monitorTick, func() { n.setTrouble(troubleNoLeader) })
+		requireFailsAfter(t, 30*time.Second+maxLeaderlessTime, rpctypes.ErrGRPCNoLeader,
+			requiringLeader(putOn(c.proxyClient(), 0)))
 	})
 }
 
@@ -317,7 +353,7 @@ func staleReadOn(conn *grpc.ClientConn) func(context.Context) error {
 	}
 }
 
-func TestStartupEndsAlthoughTheNodeDoesNotCatchUp(t *testing.T) {
+func TestSilenceEndsAlthoughTheNodeDoesNotCatchUp(t *testing.T) {
 	const firstElection = firstContactTime + unavailableAfter
 	for _, test := range []struct {
 		why       trouble
@@ -431,8 +467,8 @@ func TestStartingNodeDoesNotEndAWatchForGood(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		c.nodes[0].restart(troubleNoLeader)
 		watch := watchOn(c.proxyClient())
-		require.ErrorIs(t, watch(t.Context()), nodeErrorToGRPC(ErrNotReady))
 		require.ErrorIs(t, requiringLeader(watch)(t.Context()), nodeErrorToGRPC(ErrNotReady))
+		require.ErrorIs(t, watch(t.Context()), nodeErrorToGRPC(ErrNotReady))
 	})
 }
 

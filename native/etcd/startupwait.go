@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"sync"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -86,29 +85,25 @@ func (s *startup) holdRequest(ctx context.Context, requestBytes int) error {
 	return s.awaitRelease(ctx)
 }
 
-// awaitRelease waits until a call may proceed. Without a leader, it fails after the same time as a
-// call at a running node.
+// awaitRelease waits until a call may proceed. The other nodes may start much later than this one,
+// so the lack of a leader ends only the wait of a call that requires one.
 func (s *startup) awaitRelease(ctx context.Context) error {
-	patience := time.NewTimer(s.node.scaleByElectionTimeout(base.LeaderWait))
-	defer patience.Stop()
-	var leaderLost <-chan struct{}
-	for {
-		select {
-		case <-s.released:
-			return status.FromContextError(ctx.Err()).Err() // the client may just have given up
-		case <-s.stopped:
-			return rpctypes.ErrGRPCStopped
-		case <-ctx.Done():
-			return status.FromContextError(ctx.Err()).Err()
-		case <-patience.C:
-			leaderLost = *s.leaderLost.Load()
-		case <-leaderLost:
-			if s.node.Status().NotReady {
-				return nodeErrorToGRPC(ErrNotReady)
-			}
-			return rpctypes.ErrGRPCNoLeader
-		}
+	leaderLost := make(chan struct{})
+	if requiresLeader(metadataLookupFunc(ctx)) {
+		stop := s.leaderLost.afterFunc(func() { close(leaderLost) })
+		defer stop()
 	}
+
+	select {
+	case <-s.hold.Done():
+	case <-ctx.Done():
+	case <-s.stopped:
+		return rpctypes.ErrGRPCStopped
+	case <-leaderLost:
+		return rpctypes.ErrGRPCNoLeader
+	}
+	// The client may have given up just as the hold ended.
+	return status.FromContextError(ctx.Err()).Err()
 }
 
 // waitingMemory limits the memory of the waiting calls. The node's own limits do not cover them,

@@ -24,6 +24,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/virtualtime"
+	"github.com/synodlab/synod/native/node"
 )
 
 // Every watch of etcd's client waits for this global channel, which is never closed. That would
@@ -157,6 +158,15 @@ func (n *troubledNode) Do(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, err
 	}
 	return n.memoryNode.Do(ctx, command)
+}
+
+// Start lets writes take the fast path, as they do at a real node.
+func (n *troubledNode) Start(command []byte, w node.Waiter) bool {
+	go func() {
+		w.Answer(n.Do(context.Background(), command))
+		w.Flush()
+	}()
+	return true
 }
 
 func (n *troubledNode) Read(ctx context.Context, command []byte) ([]byte, error) {
