@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
@@ -113,24 +111,6 @@ func (c *laggingCluster) probe(path string) (status int, body string) {
 	return r.Status, r.Body
 }
 
-// putAtLaggingNode repeats a put only if node 3 has really lost its leader, as it can on a busy machine.
-func (c *laggingCluster) putAtLaggingNode(ctx context.Context, conn *grpc.ClientConn, key string) error {
-	const leaderChanges = "etcd_server_leader_changes_seen_total"
-	for {
-		before := c.metric(3, leaderChanges)
-		_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
-		if !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
-			return err
-		}
-		// Unlike synod_leader, this metric does not count a leader that only the peer can hear.
-		hasLeader := c.metric(3, "etcd_server_has_leader") == 1
-		keptLeader := hasLeader && c.metric(3, leaderChanges) == before
-		if keptLeader {
-			return err
-		}
-	}
-}
-
 func TestNodeThatCatchesUpKeepsClientsWaitingAndAnswersItsOperator(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
@@ -151,7 +131,10 @@ func TestNodeThatCatchesUpKeepsClientsWaitingAndAnswersItsOperator(t *testing.T)
 	ctx, cancel := context.WithTimeout(c.loggedIn, 5*waitLimit)
 	defer cancel()
 	for _, conn := range []*grpc.ClientConn{direct, proxy} {
-		calls.Go(func() { assert.NoError(t, c.putAtLaggingNode(ctx, conn, "patient")) })
+		calls.Go(func() {
+			_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("patient")})
+			assert.NoError(t, err)
+		})
 		calls.Go(func() {
 			watcher := clientv3.NewWatchFromWatchClient(pb.NewWatchClient(conn), nil)
 			defer watcher.Close()
@@ -195,6 +178,38 @@ func TestNodeThatAwaitsItsFoundersAnswersClients(t *testing.T) {
 	_, err := c.client(1).Status(t.Context(), c.addrs[0].client)
 	require.NoError(t, err)
 	c.awaitEndOfStartup(1, "not bootstrapped")
+}
+
+func TestCommandsSayWhyALoneRestartedNodeKeepsThemWaiting(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newProcessCluster(t)
+	c.startAll()
+	for n := 1; n <= clusterSize; n++ {
+		c.kill(n)
+	}
+	c.start(1)
+
+	var commands sync.WaitGroup
+	for _, line := range []string{
+		"get k --consistency=s",
+		"put k v",
+		"ctl alarm list",
+		"ctl endpoint status",
+		"ctl endpoint status -w json",
+		"backup --timeout 8s " + filepath.Join(c.dir, "backup"),
+	} {
+		commands.Go(func() {
+			// Longer timeouts leave time for the notice on a busy machine.
+			if !strings.HasPrefix(line, "backup") {
+				line += " --dial-timeout 8s --command-timeout 8s"
+			}
+			_, log, _ := run(t, append(strings.Fields(line), "--endpoint", c.addrs[0].client)...)
+			assert.Contains(t, log, "waiting for the node at "+c.addrs[0].client, line)
+			assert.Contains(t, log, "no leader is known", line)
+		})
+	}
+	commands.Wait()
 }
 
 // awaitEndOfStartup checks why a node that has not caught up has stopped keeping clients waiting.

@@ -183,9 +183,15 @@ type backupInfo struct {
 // download copies a backup from the first endpoint that can provide one.
 func (f *backupFlags) download(ctx context.Context, log io.Writer,
 	out *backupOutput) (*backupInfo, error) {
-	if _, err := f.connection.FindNode(ctx, remote.DialTimeout, backupCallTimeout); err != nil {
+	node, err := f.connection.FindNode(ctx, remote.DialTimeout, backupCallTimeout)
+	if err != nil {
 		return nil, err
 	}
+	if node.Reach == remote.ReachedNode {
+		stop := f.connection.ExplainWaits(ctx, log, remote.WaitNoticeDelay, node.Endpoint)
+		defer stop()
+	}
+
 	if err := f.compareClusters(ctx, log); err != nil {
 		return nil, err
 	}

@@ -145,6 +145,10 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	if node.Reach == remote.ReachedNode {
+		stop := f.connection.ExplainWaits(ctx, log, remote.WaitNoticeDelay, node.Endpoint)
+		defer stop()
+	}
 
 	list := f.connection.Endpoints.List
 	first := slices.Index(list, node.Endpoint)

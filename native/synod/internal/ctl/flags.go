@@ -22,10 +22,6 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
-// stuckWarningDelay is how long a command waits for a cluster without a leader before it says so.
-// It is longer than a usual election, and shorter than the default of --command-timeout.
-const stuckWarningDelay = 3 * time.Second
-
 // ctlFlags are the flags that all of etcdctl's commands look up by name.
 type ctlFlags struct {
 	connection remote.Flags
@@ -183,6 +179,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	list, asksEach := cluster.Endpoints.List, c.Parent().Name() == "endpoint"
 	if asksEach && f.format != "simple" {
 		reportLookups(c, cluster.AwaitLookupsBriefly(c.Context()))
+		f.explainWaits(c, list...)
 		return list, nil // a script expects an entry for each endpoint, even if all are down
 	}
 
@@ -200,6 +197,16 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	case c.Parent().Name() == "auth" && c.Name() == "enable" &&
 		wouldLockOut(c.Context(), &cluster, node.Endpoint):
 		return nil, &cli.Exit{Code: cobrautl.ExitError, Err: errLockout}
+	}
+
+	// Unless a command goes to every node, it waits only if none of them serves.
+	if asksEach || c.Name() == "defrag" {
+		f.explainWaits(c, list...)
+	} else if node.Reach == remote.ReachedNode {
+		f.explainWaits(c, node.Endpoint)
+	}
+
+	switch {
 	case asksEach:
 		reportLookups(c, cluster.AwaitLookupsBriefly(c.Context()))
 		return list, nil
@@ -208,16 +215,6 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 		return list, nil
 	case c.Parent().Name() == "snapshot": // the node that confirms its state must also send it
 		return []string{node.Endpoint}, nil
-	}
-
-	if node.Reach == remote.ReachedNode {
-		time.AfterFunc(stuckWarningDelay, func() {
-			if now, _ := f.awaitNode(c, &cluster); now.Reach == remote.ReachedNode {
-				fmt.Fprintf(c.ErrOrStderr(),
-					"synod: the node at %s is running, but is not ready to serve; `synod status` says why\n",
-					now.Endpoint)
-			}
-		})
 	}
 
 	// etcd's client uses TLS either with all endpoints or with none.
@@ -232,6 +229,18 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	}
 
 	return list, nil
+}
+
+// explainWaits says why nodes keep the command waiting, before one of its timeouts ends it.
+func (f *ctlFlags) explainWaits(c *cobra.Command, endpoints ...string) {
+	delay := remote.WaitNoticeDelay
+	for _, timeout := range []time.Duration{f.dialTimeout, f.commandTimeout} {
+		if timeout > 0 {
+			delay = min(delay, timeout*2/3)
+		}
+	}
+	// The checks end with the process, which etcdctl may exit at any moment.
+	_ = f.connection.ExplainWaits(c.Context(), c.ErrOrStderr(), delay, endpoints...)
 }
 
 // reportLookups prints failed and pending lookups, for which etcd's client would only report an
