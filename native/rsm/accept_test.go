@@ -3,6 +3,9 @@ package rsm
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,7 +14,7 @@ import (
 	"github.com/synodlab/synod/native/internal/datafile"
 )
 
-// These tests follow "When a restart changes results" in operations.md.
+// These tests follow "When results differ" in operations.md.
 
 // A wordyWallet begins its results with a word, from a version on. The command "+0" needs the
 // version after the wallet's, and the others need the wallet's own.
@@ -43,10 +46,9 @@ func (r memCluster) deployWording(version, from int) {
 		}
 		r.mustOpen(node, &wordyWallet{wallet{version: version}, from})
 	}
-	r.awaitServing(1, 2, 3)
 }
 
-// newRewordedGroup returns a group whose nodes all warn, and whose snapshots are from different
+// newRewordedGroup returns a group whose nodes all refuse, and whose snapshots are from different
 // slots. If each accepted its own replay, their hashes would differ.
 func newRewordedGroup(t *testing.T, version int) memCluster {
 	r := newMemCluster(t, 3)
@@ -58,10 +60,7 @@ func newRewordedGroup(t *testing.T, version int) memCluster {
 	r.do(1, "40")
 	r.awaitServing(1, 2, 3)
 	r.deployWording(version, 0)
-	r.requireServingWithWarning(1, 2, 3)
-	_, err := r.groups[1].Do(t.Context(), []byte("+0"))
-	require.ErrorIs(t, err, ErrVersion)
-	require.NotContains(t, err.Error(), datafile.Results)
+	r.requireRefusedReplay(1, 2, 3)
 	return r
 }
 
@@ -102,40 +101,94 @@ func TestRollbackAndANewVersionChangeAGroupsResults(t *testing.T) {
 	})
 }
 
-func TestSnapshotsAtOneSlotLetAGroupAcceptNewResults(t *testing.T) {
+func TestAcceptedStateReachesEveryNodeAndSurvivesRestarts(t *testing.T) {
 	testenv.Slow(t)
 	atEachVersion(t, func(t *testing.T, version int) {
-		r := newRewordedGroup(t, version)
-		r.deployWording(version, neverReworded)
+		r := newMemCluster(t, 3)
+		r.run(wallet{version: version}, 1, 2, 3)
 		for node := 1; node <= 3; node++ {
-			require.NoError(t, r.groups[node].Read(t.Context(), nil))
+			r.do(node, "10")
 			require.NoError(t, r.groups[node].Snapshot(t.Context()))
 		}
-		r.deployWording(version, 0)
-		require.Equal(t, "balance 70", r.do(1, "0"))
-		r.requireHealthyAndReworded()
+		r.do(1, "40")
+		r.awaitServing(1, 2, 3)
+
+		// The nodes replay three, two and one commands, so the fee gives each another balance.
+		withFee := wallet{version: version, fee: 1}
+		r.run(withFee, 1, 2, 3)
+		r.requireRefusedReplay(1, 2, 3)
+		r.stop(3)
+		r.eventually(func() bool {
+			answer, err := http.Post("http://"+r.peers[2]+"/accept-state", "", nil)
+			return err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK
+		})
+		r.run(withFee, 3)
+		for range 2 {
+			for node := 1; node <= 3; node++ {
+				r.awaitServing(node)
+				require.Equal(t, "68", r.do(node, "1"))
+				r.eventually(func() bool { return r.healthMessages(node) == "" })
+			}
+			r.run(withFee, 1, 2, 3)
+		}
 	})
 }
 
-func TestRestoredBackupEndsAWarningThatNoRollbackCan(t *testing.T) {
+func TestOutvotedNodeCanHaveItsStateAccepted(t *testing.T) {
 	testenv.Slow(t)
-	atEachVersion(t, func(t *testing.T, version int) {
-		r := newRewordedGroup(t, version)
-		var backup bytes.Buffer
-		r.eventually(func() bool {
-			backup.Reset()
-			return r.groups[1].Backup(t.Context(), &backup) == nil
+	t.Parallel()
+	for name, wrap := range map[string]func(*ledger) Machine{
+		"on disk":   func(l *ledger) Machine { return l },
+		"in memory": func(l *ledger) Machine { return memoryLedger{l} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newMemCluster(t, 3)
+			ledgers := map[int]*ledger{1: newLedger(ledgerFile{}), 2: newLedger(ledgerFile{})}
+			ledgers[3] = newLedger(ledgerFile{})
+			for node, l := range ledgers {
+				r.mustOpen(node, wrap(l))
+			}
+			r.fill(1, 1, 1)
+			const lines = 2000 // the state needs several entries
+			require.NoError(t, r.groups[3].Read(t.Context(), func() {
+				for n := 2; n < lines; n++ {
+					ledgers[3].file.Lines = append(ledgers[3].file.Lines, fmt.Sprint(n))
+				}
+			}))
+			r.do(1, fmt.Sprint(lines))
+			r.awaitVerdict(3)
+
+			r.eventually(func() bool { return r.groups[3].AcceptState(t.Context()) == nil })
+			for node, l := range ledgers {
+				require.Equal(t, lines, r.checkLedger(node, l))
+				r.stop(node)
+				if name == "in memory" {
+					l = newLedger(ledgerFile{})
+				}
+				r.mustOpen(node, wrap(l))
+				require.Equal(t, lines, r.checkLedger(node, l))
+				r.eventually(func() bool { return r.healthMessages(node) == "" })
+			}
 		})
-		config := Config{Dir: t.TempDir(), Node: 1}
-		require.NoError(t, Restore(t.Context(), config, &backup))
-		for range 2 {
-			g, err := Open(config, &wordyWallet{wallet: wallet{version: version}})
-			require.NoError(t, err)
-			result, err := g.Do(t.Context(), []byte("+0"))
-			require.NoError(t, err)
-			require.Equal(t, "balance 70", string(result))
-			require.NotContains(t, fmt.Sprint(g.Status().Troubles), changedReplay)
-			require.NoError(t, g.Close())
+	}
+}
+
+func TestAcceptingAStateNeverDiscardsALaterCommand(t *testing.T) {
+	t.Parallel()
+	r, slow := newMemCluster(t, 3), new(wallet)
+	r.run(wallet{}, 1, 2)
+	r.mustOpen(3, slow)
+	r.do(3, "70")
+	require.NoError(t, r.groups[3].Read(t.Context(), func() {
+		slow.view = func() io.WriterTo {
+			slow.view = nil
+			r.do(1, "1")
+			return strings.NewReader("70")
 		}
-	})
+	}))
+	require.ErrorIs(t, r.groups[3].AcceptState(t.Context()), ErrBusy)
+	for node := 1; node <= 3; node++ {
+		require.Equal(t, "71", r.do(node, "0"))
+	}
 }

@@ -16,8 +16,7 @@ import (
 // Backup was called. Like Read, it needs a leader. It first writes a snapshot to the data
 // directory, so commands continue however slow w is. After an error, discard the output.
 //
-// It fails with [ErrNoLeader] if this node's results differ after a restart, and a peer contradicts
-// them.
+// It fails with [ErrNoLeader] if this node's state is known to be wrong.
 func (g *Group) Backup(ctx context.Context, w io.Writer) error {
 	return classifyError(backup.Write(ctx, g.engine, g.cfg, w), ErrStorage)
 }

@@ -1,11 +1,14 @@
 package rsm
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"slices"
+	"maps"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,11 +17,9 @@ import (
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
-var faultyWallet = wallet{version: 1, fee: 5}
-
 // requireCureByRollback restarts nodes with the right code, and expects a balance of 70.
-func (r memCluster) requireCureByRollback(nodes ...int) {
-	r.run(wallet{version: 1}, nodes...)
+func (r memCluster) requireCureByRollback(version int, nodes ...int) {
+	r.run(wallet{version: version}, nodes...)
 	for _, node := range nodes {
 		r.awaitServing(node)
 		require.Equal(r.t, "70", r.do(node, "0"))
@@ -28,99 +29,141 @@ func (r memCluster) requireCureByRollback(nodes ...int) {
 
 func TestNewDiskDoesNotVouchForAChangedReplay(t *testing.T) {
 	testenv.Slow(t)
-	t.Parallel()
-	r := newMemCluster(t, 3)
-	r.foundWallets()
-	r.run(faultyWallet, 1, 2, 3)
-	r.stop(3)
-	r.disks[3] = memfs.New(1 << 30)
-	r.run(faultyWallet, 3)
-	r.requireServingWithWarning(3)
-	r.eventually(func() bool { return r.groups[1].Replace(t.Context(), 3) == nil })
-	r.run(faultyWallet, 3)
-	r.requireServingWithWarning(1, 2, 3)
-	require.ErrorIs(t, r.groups[3].Snapshot(t.Context()), base.ErrReplayChanged)
-	r.requireCureByRollback(1, 2, 3)
+	atEachVersion(t, func(t *testing.T, version int) {
+		r, faulty := newMemCluster(t, 3), wallet{version: version, fee: 5}
+		r.foundWallets(version)
+		r.run(faulty, 1, 2, 3)
+		r.stop(3)
+		r.disks[3] = memfs.New(1 << 30)
+		r.run(faulty, 3)
+		r.awaitTrouble(3, changedReplay)
+		r.eventually(func() bool { return r.groups[3].ReadStale(t.Context(), nil) == nil })
+		r.run(faulty, 3)
+		r.requireRefusedReplay(1, 2, 3)
+		r.run(wallet{version: version}, 1, 2)
+		r.eventually(func() bool { return r.groups[1].Replace(t.Context(), 3) == nil })
+		r.requireCureByRollback(version, 1, 2, 3)
+	})
 }
 
 func TestNewDiskIsClearedByAnUnaffectedPeer(t *testing.T) {
 	testenv.Slow(t)
-	t.Parallel()
-	r := newMemCluster(t, 3)
-	r.foundWallets()
-	r.stop(3) // first, so that only the new disk can help to contradict node 1
-	r.run(faultyWallet, 1)
-	r.disks[3] = memfs.New(1 << 30)
-	r.run(wallet{version: 1}, 3)
-	r.eventually(func() bool { return r.groups[2].Replace(t.Context(), 3) == nil })
-	r.requireRefusedReplay(1)
-	require.NotContains(t, r.healthMessages(3), changedReplay)
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := newMemCluster(t, 3)
+		r.foundWallets(version)
+		r.stop(3)
+		r.run(wallet{version: version, fee: 5}, 1)
+		r.disks[3] = memfs.New(1 << 30)
+		r.run(wallet{version: version}, 3)
+		r.eventually(func() bool { return r.groups[2].Replace(t.Context(), 3) == nil })
+		r.awaitServing(3)
+		r.requireRefusedReplay(1)
+	})
 }
 
-func TestKeptLogDoesNotUseUpTheTimeForARollback(t *testing.T) {
+// A renamedWallet saves its balance as a JSON property. It ignores other properties.
+type renamedWallet struct {
+	wallet
+	property string
+	extra    map[string]int // further properties that it saves
+}
+
+func (w *renamedWallet) Snapshot() io.WriterTo {
+	saved := map[string]int{w.property: w.balance}
+	maps.Copy(saved, w.extra)
+	b, _ := json.Marshal(saved)
+	return bytes.NewReader(b)
+}
+
+func (w *renamedWallet) Restore(r io.Reader) error {
+	var saved map[string]int
+	err := json.NewDecoder(r).Decode(&saved)
+	w.balance = saved[w.property]
+	return err
+}
+
+// savedWallet returns a stopped node whose snapshot has a balance of 70, and no later command.
+func savedWallet(t *testing.T, version int) memCluster {
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, &renamedWallet{wallet: wallet{version: version}, property: "secret"})
+	r.do(1, "70")
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+	r.stop(1)
+	return r
+}
+
+func TestRenamedPropertyIsRefusedUntilTheRollback(t *testing.T) {
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := savedWallet(t, version)
+		for range 2 {
+			r.mustOpen(1, &renamedWallet{wallet: wallet{version: version}, property: "other"})
+			r.requireRefusal(base.ErrRestoreLostData, 1)
+			require.NotContains(t, r.healthMessages(1), "secret")
+			r.stop(1)
+		}
+		r.mustOpen(1, &renamedWallet{wallet: wallet{version: version}, property: "secret"})
+		require.Equal(t, "70", r.do(1, "0"))
+	})
+}
+
+func TestAddedPropertyIsNoDifference(t *testing.T) {
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := savedWallet(t, version)
+		r.mustOpen(1, &renamedWallet{wallet{version: version}, "secret", map[string]int{"new": 5}})
+		require.Equal(t, "70", r.do(1, "0"))
+		require.Empty(t, r.healthMessages(1))
+	})
+}
+
+func TestOutvotedNodeWithoutVersionsStaysOutUntilItsCodeIsCorrected(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	for _, down := range []bool{false, true} {
-		t.Run(fmt.Sprint("node 3 is down: ", down), func(t *testing.T) {
-			t.Parallel()
-			r := newMemCluster(t, 3)
-			r.foundWallets()
-			r.stop(3)
-			r.run(faultyWallet, 1, 2)
-			r.growLog(1, 20)
-			if !down {
-				r.run(faultyWallet, 1) // the replay counts the whole log again
-				r.run(wallet{version: 1}, 3)
-				r.awaitServing(1, 3)
-				r.eventually(func() bool {
-					err := r.groups[1].Backup(t.Context(), io.Discard)
-					return errors.Is(err, base.ErrReplayChanged)
-				})
-				r.stop(3)
-			}
-			// Now no node has the earlier state, so the others stop keeping their logs.
-			r.disks[3] = memfs.New(1 << 30)
-			r.run(faultyWallet, 3)
-			r.requireServingWithWarning(3)
-			r.eventually(func() bool { return r.groups[1].Replace(t.Context(), 3) == nil })
-			r.run(wallet{version: 1}, 1, 2)
-			for node := 1; node <= 2; node++ {
-				r.awaitServing(node)
-				require.Equal(t, "70", r.do(node, "0"))
-			}
-		})
+	r := newMemCluster(t, 3)
+	r.foundWallets(0)
+	require.NoError(t, r.groups[3].Snapshot(t.Context()))
+	r.run(wallet{fee: 5}, 3) // no command follows the snapshot, so the replay shows nothing
+	r.awaitServing(3)
+	r.do(1, "0")
+	r.awaitVerdict(3)
+	r.growLog(1, 20)
+
+	// The hashes match, and after these restarts no peer has a digest that says otherwise.
+	for node := 1; node <= 2; node++ {
+		r.awaitServing(node)
+		require.NoError(t, r.groups[node].Snapshot(t.Context()))
+		r.run(wallet{}, node)
 	}
+	r.run(wallet{fee: 5}, 3)
+	r.awaitServing(1, 2)
+	require.Never(t, func() bool { return r.groups[3].Read(t.Context(), nil) == nil },
+		7*time.Second, 50*time.Millisecond)
+	r.requireRefusal(base.ErrAstray, 3)
+
+	r.requireCureByRollback(0, 3)
 }
 
-func TestSnapshotInAShutdownHookDoesNotPreventARollback(t *testing.T) {
+func TestReadInFlightSeesNothingOfAStateThatIsFoundToBeWrong(t *testing.T) {
 	t.Parallel()
-	r := newMemCluster(t, 1)
-	r.run(wallet{version: 1}, 1)
-	r.do(1, "70")
-	r.run(faultyWallet, 1)
-	r.requireServingWithWarning(1)
-	require.ErrorIs(t, r.groups[1].Snapshot(t.Context()), base.ErrReplayChanged)
-	require.NoError(t, r.groups[1].Backup(t.Context(), io.Discard))
-	r.requireCureByRollback(1)
-}
+	r := newMemCluster(t, 3)
+	r.foundWallets(0)
+	require.NoError(t, r.groups[3].Snapshot(t.Context()))
+	r.run(wallet{fee: 5}, 3)
+	r.do(1, "0")
 
-func TestRemovingTheNewestSnapshotCompletesALateRollback(t *testing.T) {
-	t.Parallel()
-	r := newMemCluster(t, 1)
-	r.run(wallet{version: 1}, 1)
-	r.do(1, "70")
-	r.run(faultyWallet, 1)
-	r.growLog(1, 10)
-	r.eventually(func() bool {
-		names := r.files(1, "snap-")
-		return len(names) == 2 && len(names[0]) == len(names[1]) // neither is temporary
-	})
-	r.run(wallet{version: 1}, 1)
-	r.requireServingWithWarning(1)
-	require.NotEqual(t, "70", r.do(1, "0"))
-	require.ErrorIs(t, r.groups[1].Snapshot(t.Context()), base.ErrReplayChanged)
-
-	r.stop(1)
-	r.disks[1].Replace(slices.Max(r.files(1, "snap-")), nil)
-	r.requireCureByRollback(1)
+	// Each read holds the machine until the verdict, so the second one is admitted before it.
+	g, results := r.groups[3], make(chan error)
+	r.eventually(func() bool { return g.Status().Applied == r.groups[1].Status().Applied })
+	var calls atomic.Int32
+	for range 2 {
+		go func() {
+			results <- g.Read(t.Context(), func() {
+				calls.Add(1)
+				for g.engine.CheckState() == nil && t.Context().Err() == nil {
+					time.Sleep(time.Millisecond)
+				}
+			})
+		}()
+	}
+	require.ErrorIs(t, errors.Join(<-results, <-results), base.ErrAstray)
+	require.LessOrEqual(t, calls.Load(), int32(1))
 }

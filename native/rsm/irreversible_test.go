@@ -182,7 +182,7 @@ func TestBackupFailsIfItsNodeIsFoundToBeWrongMeanwhile(t *testing.T) {
 	}()
 	<-began
 	r.deploy(2, "")
-	r.eventually(func() bool { return r.groups[3].ReadStale(t.Context(), nil) != nil })
+	r.eventually(func() bool { return r.groups[3].engine.CheckState() != nil })
 	release()
 	require.ErrorContains(t, <-result, base.ErrAstray.Error())
 }

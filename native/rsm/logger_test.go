@@ -17,7 +17,7 @@ func TestOnlyWarningsGoToTheDefaultLogger(t *testing.T) {
 		g, err := Open(config, &wallet{fee: fee})
 		require.NoError(t, err)
 		_, err = g.Do(t.Context(), []byte("70"))
-		require.NoError(t, err)
+		require.Equal(t, fee == 0, err == nil, err)
 		require.NoError(t, g.Close())
 	}
 	require.NotContains(t, output.String(), "INFO")

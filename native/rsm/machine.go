@@ -45,9 +45,8 @@ type DiskMachine interface {
 // command that needs a higher version, provided that all voters support it. Until then you can roll
 // back. Afterwards, older code can neither join the group nor open its data directories.
 //
-// Nodes compare digests of their results. Once the version in effect is 1 or higher, a node whose
-// results differ from the majority's serves no clients. Any other difference is a warning. While a
-// node's results differ from its own before a restart, it does not raise the version.
+// At any version, a node serves no clients if its results differ from the majority's, or from its
+// own before a restart.
 type VersionedMachine interface {
 	Machine
 	// Version returns the highest version that this code supports, from 0 to 65,535. Raise it

@@ -145,6 +145,17 @@ func (g *sequenceGroup) awaitHealthy() {
 	time.Sleep(1200 * time.Millisecond)
 }
 
+// requireAcceptIsRefused checks that no entry is sent that the previous release would ignore.
+func (g *sequenceGroup) requireAcceptIsRefused(i int) {
+	if testenv.Previous(g.t).Version != "0.12" {
+		return
+	}
+	response, err := http.Post("http://"+g.peers[i]+"/accept-state", "", nil)
+	require.NoError(g.t, err)
+	require.NoError(g.t, response.Body.Close())
+	require.Equal(g.t, http.StatusServiceUnavailable, response.StatusCode)
+}
+
 func TestRollingUpgradeFromThePreviousReleaseAndRollbackLoseNothing(t *testing.T) {
 	testenv.Slow(t)
 	previous, current := buildWithBothReleases(t, "sequence")
@@ -161,6 +172,9 @@ func TestRollingUpgradeFromThePreviousReleaseAndRollbackLoseNothing(t *testing.T
 			for i := range g.peers {
 				g.deploy(i, program)
 				g.awaitHealthy()
+				if i == 0 && program == current {
+					g.requireAcceptIsRefused(i)
+				}
 			}
 		}
 		stopLoad()

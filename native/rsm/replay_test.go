@@ -2,47 +2,47 @@ package rsm
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
-	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
 const changedReplay = "differ after a restart"
 
-func (r memCluster) requireRefusedReplay(node int) {
-	r.awaitTrouble(node, "serves no clients")
-	g, ctx := r.groups[node], r.t.Context()
-	// The refusal can lapse until the peers have reported that they match each other.
-	require.EventuallyWithT(r.t, func(t *assert.CollectT) {
-		_, err := g.Do(ctx, []byte("0"))
-		for _, err := range []error{err, g.Read(ctx, nil), g.ReadStale(ctx, nil), g.Snapshot(ctx),
+// requireRefusal checks that nodes give only stale reads from their states, and that they say why.
+func (r memCluster) requireRefusal(cause error, nodes ...int) {
+	r.t.Helper()
+	for _, node := range nodes {
+		g, ctx := r.groups[node], r.t.Context()
+		_, err := g.doHere(ctx, []byte("0"))
+		for _, err := range []error{err, g.Read(ctx, nil), g.Snapshot(ctx),
 			g.Backup(ctx, io.Discard)} {
-			require.ErrorIs(t, err, base.ErrReplayChanged)
+			require.ErrorIs(r.t, err, cause)
+			require.ErrorIs(r.t, err, ErrNoLeader)
 		}
-		status, _ := r.health(node)
-		require.Equal(t, http.StatusServiceUnavailable, status)
-	}, timeout, 100*time.Millisecond)
+		r.eventually(func() bool { return g.ReadStale(ctx, nil) == nil })
+		r.awaitTrouble(node, "serves no clients")
+		if r.peers != nil {
+			status, _ := r.health(node)
+			require.Equal(r.t, http.StatusServiceUnavailable, status)
+		}
+	}
 }
 
-func (r memCluster) requireServingWithWarning(nodes ...int) {
-	for _, node := range nodes {
-		r.awaitServing(node)
-		r.awaitTrouble(node, changedReplay)
-	}
+func (r memCluster) requireRefusedReplay(nodes ...int) {
+	r.t.Helper()
+	r.requireRefusal(base.ErrReplayChanged, nodes...)
 }
 
 func TestChangedReplayIsReportedUntilTheRollback(t *testing.T) {
@@ -52,7 +52,7 @@ func TestChangedReplayIsReportedUntilTheRollback(t *testing.T) {
 		r.do(1, "70")
 		for range 2 {
 			r.run(wallet{version: version, fee: 5}, 1)
-			r.requireServingWithWarning(1)
+			r.requireRefusedReplay(1)
 		}
 		r.run(wallet{version: version}, 1)
 		require.Equal(t, "70", r.do(1, "0"))
@@ -60,26 +60,36 @@ func TestChangedReplayIsReportedUntilTheRollback(t *testing.T) {
 	})
 }
 
-func TestRollbackToRelease05ClearsTheWarning(t *testing.T) {
+func TestResultsAfterANewSnapshotStayProtected(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
-	r := newMemCluster(t, 1)
-	r.run(wallet{version: 1}, 1)
+	r, m := newMemCluster(t, 1), new(wallet)
+	r.mustOpen(1, m)
 	r.do(1, "70")
-	r.run(wallet{version: 1, fee: 5}, 1)
-	r.requireServingWithWarning(1)
-	r.stop(1)
 
-	// Release 0.5 leaves the file alone, while its snapshots pass the slot that the file names.
-	untouched := r.disks[1].Stored(datafile.Results)
-	r.run(wallet{version: 1}, 1)
+	// The snapshot ends only after the digest of a later command has been saved.
+	began, resume := make(chan struct{}), make(chan struct{})
+	require.NoError(t, r.groups[1].Read(t.Context(), func() {
+		m.view = func() io.WriterTo {
+			m.view = nil
+			view := m.Snapshot()
+			close(began)
+			return writerToFunc(func(w io.Writer) (int64, error) {
+				<-resume
+				return view.WriteTo(w)
+			})
+		}
+	}))
+	written := make(chan error)
+	go func() { written <- r.groups[1].Snapshot(t.Context()) }()
+	<-began
 	r.do(1, "1")
-	require.NoError(t, r.groups[1].Snapshot(t.Context()))
-	r.stop(1)
-	r.disks[1].Replace(datafile.Results, untouched)
+	time.Sleep(3 * time.Duration(base.StatusPeriod))
+	close(resume)
+	require.NoError(t, <-written)
 
-	r.run(wallet{version: 1}, 1)
-	require.Equal(t, "71", r.do(1, "0"))
-	require.NotContains(t, r.healthMessages(1), changedReplay)
+	r.run(wallet{fee: 5}, 1)
+	r.requireRefusedReplay(1)
 }
 
 // ledgerAtVersion1 is a ledger whose commands all need version 1.
@@ -89,7 +99,7 @@ func (ledgerAtVersion1) Version() int                 { return 1 }
 func (ledgerAtVersion1) VersionOf([]byte) (int, bool) { return 1, true }
 func (ledgerAtVersion1) UseVersion(int)               {}
 
-func TestWarningOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
+func TestRefusalOutlastsARestartOnlyIfTheChangedStateIsStored(t *testing.T) {
 	t.Parallel()
 	// The last command is missing from the digest, so the stored state is of a later slot.
 	prepare := func(t *testing.T) memCluster {
@@ -103,21 +113,22 @@ func TestWarningOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
 		r.disks[1].Replace(datafile.Results, earlier)
 		return r
 	}
-	t.Run("by a repair", func(t *testing.T) {
+	t.Run("not by a repair", func(t *testing.T) {
 		r := prepare(t)
 		r.disks[1].Replace(disk.SnapshotName(2), []byte("damaged"))
-		r.run(wallet{version: 1, fee: 5}, 1)
-		repaired := disk.SnapshotName(3)
-		r.eventually(func() bool { return slices.Contains(r.disks[1].Names(), repaired) })
-		r.run(wallet{version: 1, fee: 5}, 1)
-		r.requireServingWithWarning(1)
+		for range 2 {
+			r.run(wallet{version: 1, fee: 5}, 1)
+			r.requireRefusedReplay(1)
+		}
+		r.run(wallet{version: 1}, 1)
+		require.Equal(t, "71", r.do(1, "0"))
 	})
 	t.Run("by a machine on disk", func(t *testing.T) {
 		r, l := prepare(t), newLedger(ledgerFile{})
 		r.replaceSnapshots(nil, 1)
 		for range 2 {
 			r.mustOpen(1, ledgerAtVersion1{l}) // its results are not a wallet's
-			r.requireServingWithWarning(1)
+			r.requireRefusedReplay(1)
 			r.stop(1)
 		}
 	})
@@ -134,7 +145,7 @@ func TestChangedReplayIsFoundAfterACrash(t *testing.T) {
 	})
 	r.crash(1)
 	r.run(wallet{version: 1, fee: 5}, 1)
-	r.requireServingWithWarning(1)
+	r.requireRefusedReplay(1)
 }
 
 func TestNodeWithoutAUsableDigestServes(t *testing.T) {
@@ -150,10 +161,13 @@ func TestNodeWithoutAUsableDigestServes(t *testing.T) {
 	}
 }
 
-// foundWallets starts three wallets at version 1, and pays in 70 after their first snapshots.
-func (r memCluster) foundWallets() {
-	r.run(wallet{version: 1}, 1, 2, 3)
-	r.eventually(func() bool { return r.groups[1].engine.UseLevel(r.t.Context(), 1) == nil })
+// foundWallets starts three wallets, and pays in 70 after their first snapshots.
+func (r memCluster) foundWallets(version int) {
+	r.run(wallet{version: version}, 1, 2, 3)
+	r.eventually(func() bool {
+		return r.groups[1].engine.UseLevel(r.t.Context(), uint16(version)) == nil
+	})
+	r.do(1, "0")
 	r.awaitSnapshot(1, 2, 3)
 	r.do(1, "70")
 	r.awaitServing(1, 2, 3)
@@ -167,101 +181,80 @@ func (r memCluster) growLog(node, commands int) {
 }
 
 func TestFaultyDeployToAMajorityLeavesTheRightNodeInService(t *testing.T) {
-	t.Parallel()
-	r, faulty := newMemCluster(t, 3), wallet{version: 1, fee: 5}
-	r.foundWallets()
-	r.run(faulty, 1)
-	r.requireRefusedReplay(1)
-	r.run(faulty, 2) // no majority is left to contradict node 1
-	r.requireServingWithWarning(1, 2)
-	r.growLog(3, 20)
-	for node := 1; node <= 2; node++ {
-		r.awaitTrouble(3, fmt.Sprint("nodes ", node, " and 3 differ"))
-		require.Equal(t, "70", r.do(3, "0"))
-		require.ErrorIs(t, r.groups[node].Snapshot(t.Context()), base.ErrReplayChanged)
-		r.eventually(func() bool {
-			return errors.Is(r.groups[node].Backup(t.Context(), io.Discard), base.ErrReplayChanged)
-		})
-		require.NoError(t, r.groups[3].Backup(t.Context(), io.Discard))
-		require.NotContains(t, r.healthMessages(node), health.Diverged.New().Do)
-		r.run(wallet{version: 1}, node)
-		require.NoError(t, r.groups[node].ReadStale(t.Context(), nil))
-		r.awaitServing(node)
-		require.Equal(t, "70", r.do(node, "0"))
-	}
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := newMemCluster(t, 3)
+		r.foundWallets(version)
+		r.run(wallet{version: version, fee: 5}, 1, 2)
+		r.requireRefusedReplay(1, 2)
+		r.eventually(func() bool { return r.leader() == 3 })
+		r.growLog(3, 20)
+		for node := 1; node <= 2; node++ {
+			r.awaitTrouble(3, fmt.Sprint("nodes ", node, " and 3 differ"))
+			require.Equal(t, "70", r.do(3, "0"))
+			require.NoError(t, r.groups[3].Backup(t.Context(), io.Discard))
+			require.NotContains(t, r.healthMessages(node), health.Diverged.New().Do)
+			r.run(wallet{version: version}, node)
+			r.awaitServing(node)
+			require.Equal(t, "70", r.do(node, "0"))
+		}
+	})
 }
 
-func TestFaultyNodesKeepTheirLogsWhileTheRightNodeIsDown(t *testing.T) {
+func TestFaultyDeployToAllNodesAtOnceStopsThemUntilTheRollback(t *testing.T) {
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := newMemCluster(t, 3)
+		r.foundWallets(version)
+		for node := 1; node <= 3; node++ {
+			r.stop(node)
+		}
+		r.run(wallet{version: version, fee: 5}, 1, 2, 3)
+		r.requireRefusedReplay(1, 2, 3)
+
+		address := "http://" + r.peers[1] + backup.Path
+		status, body := get(t, http.DefaultClient, address)
+		require.Equal(t, http.StatusServiceUnavailable, status, body)
+		status, body = get(t, http.DefaultClient, address+"?"+backup.StaleQuery)
+		require.Equal(t, http.StatusOK, status, body)
+
+		r.requireCureByRollback(version, 1, 2, 3)
+	})
+}
+
+// doublingLedger is a ledger that stores each command twice.
+type doublingLedger struct{ *ledger }
+
+func (l doublingLedger) Apply(slot uint64, command []byte) []byte {
+	l.ledger.Apply(slot, command)
+	return l.ledger.Apply(slot, command)
+}
+
+func TestChangedDatabaseIsRefusedUntilItIsDeleted(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	r := newMemCluster(t, 3)
-	r.foundWallets()
+	l := newLedger(ledgerFile{})
+	r.mustOpen(1, newLedger(ledgerFile{}))
+	r.mustOpen(2, newLedger(ledgerFile{}))
+	r.mustOpen(3, l)
+	r.fill(3, 1, 1)
+	var beforeCrash ledgerFile
+	require.NoError(t, r.groups[3].Read(t.Context(), func() { beforeCrash = l.file }))
+	require.NoError(t, r.groups[3].Snapshot(t.Context()))
+	r.fill(3, 2, 2)
 	r.stop(3)
-	for range 2 {
-		r.run(wallet{version: 1, fee: 5}, 1, 2)
-		r.requireServingWithWarning(1, 2)
-		r.growLog(1, 20)
-	}
-	r.run(wallet{version: 1}, 3, 2, 1)
-	for node := 1; node <= 3; node++ {
-		r.awaitServing(node)
-		require.Equal(t, "70", r.do(node, "0"))
-	}
-}
 
-func TestChangedReplayPostponesASnapshotThatWasNearlyDue(t *testing.T) {
-	t.Parallel()
-	r := newMemCluster(t, 1)
-	r.run(wallet{version: 1}, 1)
-	r.do(1, "70")
-	r.growLog(1, 2)
-	r.run(wallet{version: 1, fee: 5}, 1)
-	r.growLog(1, 4)
-	r.run(wallet{version: 1}, 1)
-	require.Equal(t, "70", r.do(1, "0"))
-}
-
-func TestLogIsTrimmedIfNoPeerHasTheEarlierResults(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	r := newMemCluster(t, 3)
-	r.foundWallets()
-	r.run(wallet{version: 1, fee: 5}, 1, 2, 3)
-	r.requireServingWithWarning(1, 2, 3)
-	for node := 1; node <= 3; node++ {
-		r.eventually(func() bool {
-			r.growLog(node, 1)
-			return len(r.files(node, "log-00000001")) == 0
-		})
-	}
-	require.NoError(t, r.groups[1].Snapshot(t.Context()))
-
-	// Once one node has accepted the results, the others find a majority for theirs.
-	r.stop(1)
-	r.disks[1].Replace(datafile.Results, nil)
-	r.run(wallet{version: 1, fee: 5}, 1)
-	for node := 1; node <= 3; node++ {
-		r.eventually(func() bool { return r.healthMessages(node) == "" })
-	}
-}
-
-func TestDisputedLogDoesNotFillTheDisk(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	r := newMemCluster(t, 3)
-	r.disks[1] = memfs.New(1 << 20)
-	r.foundWallets()
+	l = newLedger(beforeCrash)
+	r.mustOpen(3, doublingLedger{l})
+	r.requireRefusedReplay(3)
 	r.stop(3)
-	r.run(wallet{version: 1, fee: 5}, 1, 2)
-	r.requireServingWithWarning(1, 2)
-	for range 1500 {
-		r.eventually(func() bool {
-			_, err := r.groups[2].Do(t.Context(), []byte(paddedNumber(0)))
-			return err == nil
-		})
-	}
-	require.Empty(t, r.files(1, "log-00000001"))
-	require.NotEmpty(t, r.files(2, "log-00000001"))
+	r.mustOpen(3, newLedger(l.file))
+	require.Never(t, func() bool { return r.groups[3].Read(t.Context(), nil) == nil },
+		7*time.Second, 50*time.Millisecond, "equal hashes say nothing about this data")
+	r.stop(3)
+
+	l = newLedger(ledgerFile{})
+	r.mustOpen(3, l)
+	require.Equal(t, 2, r.checkLedger(3, l))
 }
 
 func TestVersionDoesNotRiseAfterAChangedReplay(t *testing.T) {
@@ -270,10 +263,7 @@ func TestVersionDoesNotRiseAfterAChangedReplay(t *testing.T) {
 	r.run(wallet{}, 1)
 	r.do(1, "70")
 	r.run(wallet{version: 1, fee: 5}, 1)
-	r.awaitServing(1)
-	_, err := r.groups[1].Do(t.Context(), []byte("5"))
-	require.ErrorIs(t, err, ErrVersion)
-	require.ErrorContains(t, err, changedReplay)
+	r.requireRefusedReplay(1)
 
 	r.run(wallet{}, 1)
 	require.Equal(t, "70", r.do(1, "0"))
@@ -287,9 +277,8 @@ func TestVersionRisesOnceAChangedReplayIsAccepted(t *testing.T) {
 	r := newMemCluster(t, 1)
 	r.run(wallet{}, 1)
 	r.do(1, "70")
-	r.stop(1)
-	r.disks[1].Replace(datafile.Results, nil)
 	r.run(wallet{version: 1, fee: 5}, 1)
+	require.NoError(t, r.groups[1].AcceptState(t.Context()))
 	require.Equal(t, "65", r.do(1, "5"))
 }
 

@@ -103,7 +103,7 @@ func openGroup(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	g.closeOnce = sync.OnceValue(g.stop)
 	g.closingCtx, g.cancelClosingCtx = context.WithCancel(g.engine.Context())
 	g.engine.Run()
-	g.server.serve(g.engine, cfg)
+	g.server.serve(g)
 
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
 		return nil, errors.Join(fmt.Errorf(
@@ -118,7 +118,19 @@ func openGroup(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 // ctx. If ctx has no deadline or the leader is lost, Do also gives up with ErrUnknownOutcome eight
 // seconds after the command was given to a leader. An overloaded group refuses a command with
 // ErrBusy if it would miss the deadline of ctx.
+//
+// While this node's state is known to be wrong, Do returns the result of a sound peer instead, and
+// fails with [ErrNoLeader] if there is none.
 func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
+	result, err = g.doHere(ctx, command)
+	// Such a refusal comes before the command is proposed, so it cannot take effect twice.
+	if err != nil && errors.Is(err, g.engine.CheckState()) {
+		return g.doAtSoundPeer(ctx, command, err)
+	}
+	return result, err
+}
+
+func (g *Group) doHere(ctx context.Context, command []byte) ([]byte, error) {
 	// Admit may raise the version for good, so a command that cannot be sent must not get there.
 	if err := plain.CheckSize(g.cfg.Limits.EntryBytes, command); err != nil {
 		return nil, err
@@ -142,7 +154,8 @@ func (g *Group) Read(ctx context.Context, read func()) error {
 
 // ReadStale is like Read, but asks no other node, so it also works without a majority. The machine
 // may lack any number of recent commands, and after a crash even some that it had applied before.
-// A node with a new directory returns [ErrNoLeader] until it has caught up once.
+// A node with a new directory returns [ErrNoLeader] until it has caught up once. ReadStale also
+// works while this node's state is known to be wrong, so that you can inspect that state.
 func (g *Group) ReadStale(ctx context.Context, read func()) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -155,13 +168,30 @@ func (g *Group) ReadStale(ctx context.Context, read func()) error {
 // up from those files starts over. For a [DiskMachine], it calls Sync and writes no copy of the
 // state. Nodes write snapshots by themselves, so you rarely have to call it.
 //
-// If this node's results differ after a restart, it fails with [ErrNoLeader] for as long as a
-// rollback may need those files.
+// It fails with [ErrNoLeader] while this node's state is known to be wrong, because a rollback
+// needs those files.
 func (g *Group) Snapshot(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	return classifyError(g.engine.Snapshot(ctx), ErrStorage)
+}
+
+// AcceptState makes this node's state the state of the whole group, and so ends every refusal that
+// is due to a wrong state. Call it on one node, after you have checked that node's data with
+// [Group.ReadStale]. It works while every node refuses, but needs a majority to be running.
+//
+// The states of the other nodes are discarded, and a rollback no longer brings back the earlier
+// results. All nodes must run code that can restore this node's snapshot, which travels through the
+// log. It may have up to 256 MiB, or the error is [ErrTooLarge].
+//
+// The error is [ErrBusy] if a command was applied meanwhile, and [ErrVersion] if a connected node
+// runs Synod 0.12 or earlier. After [ErrUnknownOutcome], call it again.
+func (g *Group) AcceptState(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return classifyError(g.stateMachine.Accept(ctx, g.engine, g.cfg.Limits.EntryBytes), ErrStorage)
 }
 
 // Status is one node's view of its group.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/certs"
-	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -25,7 +24,8 @@ type nodeServer struct {
 	listener          net.Listener
 	logger            *slog.Logger
 	httpServer        *http.Server
-	requireClientCert bool // a certificate is required, except by monitoring
+	peerTransport     *http.Transport // see Group.doAtSoundPeer
+	requireClientCert bool            // a certificate is required, except by monitoring
 }
 
 // newNodeServer opens the node's port, and stores the TLS settings and the port's URL in cfg.
@@ -62,6 +62,7 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 	s := &nodeServer{
 		listener:          l,
 		requireClientCert: requireCert,
+		peerTransport:     newPeerTransport(cfg),
 		httpServer: &http.Server{
 			ReadHeaderTimeout: 10 * time.Second,
 			IdleTimeout:       time.Minute,
@@ -76,10 +77,11 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 	return s, nil
 }
 
-func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
+func (s *nodeServer) serve(g *Group) {
 	if s == nil {
 		return
 	}
+	n, cfg := g.engine, g.cfg
 	mux := http.NewServeMux()
 	mux.Handle("GET "+wire.PeerPath, n.Network().(http.Handler)) // it checks certificates itself
 	mux.Handle("GET /metrics",
@@ -97,9 +99,24 @@ func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 	}
 	mux.Handle("GET "+backup.Path, protect(backup.Handler(n, cfg)))
 	mux.Handle("POST /", protect(adminapi.Handler(adminapi.Engine{Node: n})))
+	mux.Handle("POST /accept-state", protect(acceptStateHandler(g)))
+	mux.Handle("POST "+forwardPath, protect(http.HandlerFunc(g.serveForwarded)))
 	s.httpServer.Handler = mux
 	s.logger = cfg.Logger
 	go func() { _ = s.httpServer.Serve(s.listener) }() // it returns when the listener is closed
+}
+
+// acceptStateHandler lets an operator call Group.AcceptState without a change to the program.
+func acceptStateHandler(g *Group) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		err := g.AcceptState(r.Context())
+		notice.ActorOf(r.Context()).Record("accept state", err == nil)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintf(w, "The state of node %d is now the state of the group.\n", g.cfg.Node)
+	}
 }
 
 // withAuthorization passes a request to next only if its client may administer the group.
@@ -126,6 +143,7 @@ func (s *nodeServer) close() error {
 	if s == nil {
 		return nil
 	}
+	s.peerTransport.CloseIdleConnections()
 	err := s.httpServer.Close()
 	_ = s.listener.Close() // in case Serve has not taken it yet
 	return err

@@ -104,11 +104,6 @@ func TestDivergentReplicaResultsAreReportedWithTheirSlot(t *testing.T) {
 				})
 				require.NotContains(t, r.healthMessages(node), "nodes 1 and 2 differ")
 			}
-			if version == 0 {
-				require.Zero(t, r.groups[3].engine.Status().OtherStores)
-				r.do(3, "1")
-				return
-			}
 			r.eventually(func() bool { return r.groups[3].Read(t.Context(), func() {}) != nil })
 			require.Contains(t, r.healthMessages(3), "differ")
 			require.Error(t, r.groups[3].Backup(t.Context(), io.Discard))

@@ -25,6 +25,7 @@ var remediesTestedElsewhere = map[health.Name]string{
 	health.StoppedByRival:      "rival_test.go TestRestoreOnEveryNodeStopsAllUntilOneIsKept",
 	health.ReplayRefused:       "../rsm/replay_test.go TestFaultyDeployToAMajority",
 	health.ReplayDiffers:       "../rsm/replay_test.go TestChangedReplayIsReportedUntilTheRollback",
+	health.RestoreLostData:     "../rsm/deploy_test.go TestRenamedPropertyIsRefusedUntilTheRollback",
 	health.MachineStuck:        "../rsm/blocking_test.go TestApplyStuckOnAllNodes",
 	health.SnapshotFailed:      "../rsm/view_test.go TestFailedSnapshotIsReportedUntilOneSucceeds",
 	health.ResultsDiffer:       "../rsm/divergence_test.go TestRollbackOfAFaultyDeploy",

@@ -255,7 +255,10 @@
 // shares that state.
 //
 // A user's machine may get other code or another initial state at each start. Its node therefore
-// writes an early snapshot (firstSnapshot), and checks each replay (peer.Replay).
+// writes an early snapshot (firstSnapshot), and checks each replay (peer.Replay) and each Restore.
+// If one of them contradicts what the node had stored, the node serves no clients either, and
+// counts in no majority. With a wrong state, it writes no snapshot, so a rollback loses nothing.
+// HashChecker.CheckState in package peer decides this from all the facts.
 //
 // # Snapshots
 //

@@ -29,7 +29,7 @@ func (n *Node) Export(ctx context.Context, read func(slot paxos.Slot, file io.Re
 	defer n.inbox.queueCall(func() { left = true; settle() })
 
 	s := n.loop.storage
-	if err := n.callUnlessContradicted(ctx, func(c *request.Call) {
+	if err := n.callInLoop(ctx, func(c *request.Call) {
 		s.Exports.Acquire(func(at paxos.Slot, done func(), err error) {
 			slot = at
 			release = done
@@ -46,18 +46,6 @@ func (n *Node) Export(ctx context.Context, read func(slot paxos.Slot, file io.Re
 	return errors.Join(read(slot, file), file.Close())
 }
 
-// callUnlessContradicted is like callInLoop, but fails if a peer contradicts this node's changed
-// replay. That peer's state is the one to export.
-func (n *Node) callUnlessContradicted(ctx context.Context, call func(*request.Call)) error {
-	return n.callInLoop(ctx, func(c *request.Call) {
-		if n.loop.hashChecker.ReplayContradicted() {
-			c.Answer(nil, base.ErrReplayChanged)
-			return
-		}
-		call(c)
-	})
-}
-
 // exportFromMemory is like Export, for a node that cannot write a file. The reader holds a view of
 // the machine, but such a node executes no commands that would have to wait for it.
 func (n *Node) exportFromMemory(ctx context.Context, read func(paxos.Slot, io.Reader) error) error {
@@ -65,7 +53,7 @@ func (n *Node) exportFromMemory(ctx context.Context, read func(paxos.Slot, io.Re
 	defer r.Close()
 	defer context.AfterFunc(n.stopped, func() { r.CloseWithError(base.ErrStopped) })()
 	var slot paxos.Slot
-	if err := n.callUnlessContradicted(ctx, func(c *request.Call) {
+	if err := n.callInLoop(ctx, func(c *request.Call) {
 		if !n.loop.applyQueue.Export(0, func(s *snapshot.State) {
 			slot = s.Slot()
 			n.loop.currentTurn.Start(&base.Job{

@@ -265,11 +265,7 @@ func (l *eventLoop) startBackgroundJobs() {
 	l.catchUpSupplier.Work(l.peers.Connected)
 	l.startRecordingWrite()
 
-	l.storage.Snapshots.KeepLog = l.hashChecker.ReplayDisputed()
-	l.storage.Snapshots.Postpone = l.hashChecker.Replay.Unconfirmed()
-	if l.hashChecker.ReplayContradicted() {
-		l.storage.Snapshots.ForgetGrowth()
-	}
+	l.storage.Snapshots.StateIsWrong = l.hashChecker.RollbackNeedsLog()
 	l.storage.Work()
 	if l.storage.Space.Changed() {
 		l.reportStatusAt = 0
@@ -387,6 +383,10 @@ func (l *eventLoop) onExecuted(first paxos.Slot, entries []paxos.Entry, results 
 		slot := first + paxos.Slot(i)
 		l.traceEvents.Chosen(slot, e)
 		l.hashChecker.Results.Executed(slot, results[i].Digest)
+		if results[i].Accepted {
+			l.hashChecker.Accepted(slot)
+			l.reportStatusAt = 0
+		}
 		if !results[i].Unhashed {
 			l.hashChecker.Executed(slot, results[i].Hash)
 		}

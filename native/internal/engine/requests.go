@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/request"
@@ -16,6 +17,12 @@ import (
 // machine. The caller may modify command only after Do has succeeded. If ctx ends first, Do
 // returns the error of ctx, and the command may still take effect.
 func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
+	return n.do(ctx, command, n.awaitReady)
+}
+
+// do is like Do, but calls await to find out whether the node may take the command.
+func (n *Node) do(ctx context.Context, command []byte,
+	await func(context.Context) error) ([]byte, error) {
 	size := len(command)
 	clients := &n.loop.clients
 	if limit := n.cfg.Limits.EntryBytes; size > limit {
@@ -24,7 +31,7 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 	}
 	clients.Commands.Add(1)
 	call := clients.NewCall(ctx)
-	err := n.awaitReady(ctx)
+	err := await(ctx)
 	if err == nil && !n.inbox.addProposal(request.NewProposal(command, call)) {
 		err = base.ErrStopped
 	}
@@ -61,22 +68,26 @@ func (n *Node) Start(command []byte, w request.Waiter) bool {
 // call. It then calls read, unless that is nil. No command is executed while read runs, so read may
 // access the machine. If Read returns an error, read has not been called and never will be.
 func (n *Node) Read(ctx context.Context, read func()) error {
-	return n.read(ctx, read, func(call *request.Call, then func()) bool {
+	return n.read(ctx, read, n.awaitReady, func(call *request.Call, then func()) bool {
 		return n.inbox.addRead(request.NewRead(call, then))
 	})
 }
 
 // ReadStale is like Read, but asks no other node, so the machine may lack any number of commands.
-// The function read must not be nil.
+// The function read must not be nil. A user's machine may be read even if its state is wrong.
 func (n *Node) ReadStale(ctx context.Context, read func()) error {
 	l := n.loop
-	return n.read(ctx, read, func(_ *request.Call, then func()) bool {
+	await := n.awaitReady
+	if _, ok := l.stateMachine.(base.UserMachine); ok {
+		await = n.awaitAvailable
+	}
+	return n.read(ctx, read, await, func(_ *request.Call, then func()) bool {
 		return n.inbox.queueCall(func() { l.applyQueue.Call(then, false, l.clients.ReleaseRead) })
 	})
 }
 
 // read admits a read, passes it to the event loop with submit, and waits for it.
-func (n *Node) read(ctx context.Context, read func(),
+func (n *Node) read(ctx context.Context, read func(), await func(context.Context) error,
 	submit func(call *request.Call, then func()) bool) error {
 	clients, call := &n.loop.clients, request.NewCallUntil(ctx)
 	if !clients.AdmitRead() {
@@ -97,7 +108,7 @@ func (n *Node) read(ctx context.Context, read func(),
 		}
 	}
 
-	err := n.awaitReady(ctx)
+	err := await(ctx)
 	if err == nil && !submit(call, then) {
 		err = base.ErrStopped
 	}
@@ -134,11 +145,22 @@ func (n *Node) Work() { n.inbox.runEventLoopOnCaller(false) }
 
 // CheckServing returns the reason why this node must not serve clients, or nil if it may.
 func (n *Node) CheckServing() error {
+	if err := n.CheckState(); err != nil {
+		return err
+	}
+	return n.CheckAvailable()
+}
+
+// CheckState returns an error if this node knows that its state is wrong.
+func (n *Node) CheckState() error { return n.loop.hashChecker.CheckState() }
+
+// SoundPeers returns the connected voters that can serve in place of this node, while its state is
+// wrong.
+func (n *Node) SoundPeers() paxos.NodeSet { return n.loop.hashChecker.SoundPeers() }
+
+// CheckAvailable is like CheckServing, but does not ask whether the state is right.
+func (n *Node) CheckAvailable() error {
 	switch {
-	case n.loop.hashChecker.Replay.Refuses():
-		return base.ErrReplayChanged
-	case n.loop.hashChecker.Diverged():
-		return base.ErrAstray
 	case n.loop.memberRemovals.selfRemoved():
 		return base.ErrRemoved
 	case !base.Closed(n.loop.readiness.Reached()):
@@ -154,11 +176,19 @@ func (n *Node) awaitReady(ctx context.Context) error {
 	if err := n.CheckServing(); err != base.ErrNotReady {
 		return err
 	}
+	return cmp.Or(n.awaitAvailable(ctx), n.CheckState())
+}
+
+// awaitAvailable is like awaitReady, but does not ask whether the state is right.
+func (n *Node) awaitAvailable(ctx context.Context) error {
+	if err := n.CheckAvailable(); err != base.ErrNotReady {
+		return err
+	}
 	err := n.Wait(ctx, n.loop.readiness.Reached(), n.cfg.LeaderWait())
 	if err == base.ErrTimeout {
 		return base.ErrNotReady
 	}
-	return cmp.Or(err, n.CheckServing())
+	return cmp.Or(err, n.CheckAvailable())
 }
 
 // Wait is like Env.Wait, but also returns if the node stops.
@@ -244,7 +274,7 @@ func (n *Node) Trim() {
 func (n *Node) Rewrite(ctx context.Context) error {
 	return n.callInLoop(ctx, func(c *request.Call) {
 		if n.loop.hashChecker.RollbackNeedsLog() {
-			c.Answer(nil, base.ErrReplayChanged)
+			c.Answer(nil, n.CheckState())
 			return
 		}
 		n.loop.storage.Snapshots.Rewrite(func(err error) { c.Answer(nil, err) })

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"context"
 	"time"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -22,4 +24,83 @@ func (w *World) Redeploy(p *Process, after time.Duration) {
 			w.restart(p, 0)
 		}
 	})
+}
+
+// A Deployer is a Writer whose nodes can be started with faulty code. It checks the results that
+// its clients get.
+type Deployer interface {
+	Writer
+	// Deploy selects the code for a node's later processes.
+	Deploy(id paxos.NodeID, faulty bool)
+}
+
+// A FaultyDeploy describes a deploy of code that contradicts the stored state, and its rollback.
+type FaultyDeploy struct {
+	Rolling bool // the nodes restart one at a time, and not all at once
+	// AfterSnapshot leaves no command to replay, so that only Restore can reveal the fault.
+	AfterSnapshot bool
+}
+
+// Run simulates the deploy and the rollback under load. A node must refuse clients exactly while it
+// runs the faulty code. The seed selects the order of the nodes, the timing, and how they stop.
+func (d FaultyDeploy) Run(seed uint64, o Options, newDeployer func(*World) Deployer) *Result {
+	w := newWorld(seed, o)
+	w.Plan = faultFreePlan(3)
+	w.Plan.ThinkTime = 100 * time.Millisecond
+	service := newDeployer(w)
+	return w.runScript(service, func(s *scriptRunner) {
+		machines := s.nonRetiredMachines()
+		for _, m := range machines {
+			s.writeValues(m.ID, 1+s.Random.IntN(4), smallValueBytes)
+			s.defragment(m.ID) // the snapshots have different slots
+		}
+		s.writeValues(1, 2, smallValueBytes)
+		s.sleep(2 * time.Second)
+		for _, m := range machines {
+			if d.AfterSnapshot {
+				s.defragment(m.ID)
+			}
+		}
+
+		for _, faulty := range []bool{true, false} {
+			s.Random.Shuffle(len(machines), func(i, j int) {
+				machines[i], machines[j] = machines[j], machines[i]
+			})
+			if !d.Rolling {
+				s.deploy(service, faulty, machines...)
+				continue
+			}
+			for _, m := range machines {
+				s.deploy(service, faulty, m)
+			}
+		}
+	})
+}
+
+// deploy restarts machines with other code. It then starts a client, and checks who serves.
+func (s *scriptRunner) deploy(service Deployer, faulty bool, machines ...*Machine) {
+	for _, m := range machines {
+		if s.Chance(3) {
+			s.crash(m.process, foreverDuration)
+		} else {
+			s.shutDown(m)
+		}
+		service.Deploy(m.ID, faulty)
+		m.onStart = func(p *Process) { p.runsFaultyCode = faulty }
+	}
+	s.startMachines(machines...)
+
+	s.runClient()
+	s.sleep(s.Between(0, 7*time.Second))
+	for _, m := range s.nonRetiredMachines() {
+		if m.process.runsFaultyCode {
+			s.require(m.process.refusesAsWrong(), "deploy", "a node serves with faulty code")
+			s.mustRunOnNode(m.ID, func(ctx context.Context, p *Process) error {
+				return p.Engine.ReadStale(ctx, func() {})
+			})
+		} else {
+			s.require(s.allNodesPassProbe(scriptStepTimeout, m), "deploy",
+				"a node with correct code does not serve")
+		}
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -186,9 +185,7 @@ func (w *World) knowsOfDifference(p *Process, d time.Duration) bool {
 	return p.Engine.Status().OtherStores != 0 && w.now > since+d
 }
 
-func (p *Process) refusesAsWrong() bool {
-	return errors.Is(p.Engine.CheckServing(), base.ErrAstray)
-}
+func (p *Process) refusesAsWrong() bool { return p.Engine.CheckState() != nil }
 
 // isCondemned reports whether a process of the corrupted machine must keep its state to itself. The
 // node decides when a verdict begins, but it may end only when the state is right.

@@ -188,6 +188,9 @@ func (w *World) hasWrongState(p *Process) bool {
 // checkStateHash checks that a process has the right state and knows it, unless its state has been
 // corrupted.
 func (w *World) checkStateHash(p *Process) {
+	if p.runsFaultyCode {
+		return
+	}
 	switch d, s, wrong := &w.divergence, p.Engine.Status(), w.hasWrongState(p); {
 	case d.machine != nil && !d.mayHaveSpread && s.WrongStores.Without(d.machine.ID) != 0:
 		w.Fail("equal states", "node %d blames a node that has the right state", p.ID())

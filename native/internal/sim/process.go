@@ -55,6 +55,8 @@ func (m *Machine) address() string { return fmt.Sprintf("node%d.test:2380", m.ID
 // A Process is one execution of a node, from its start until it stops or is killed. It implements
 // base.Env.
 type Process struct {
+	runsFaultyCode bool // see Deployer
+
 	// Node is the node that Service.Open created, and Engine is the engine inside that node.
 	Node   any
 	Engine *engine.Node

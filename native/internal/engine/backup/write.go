@@ -23,7 +23,18 @@ func Write(ctx context.Context, n *engine.Node, c *base.Config, w io.Writer) err
 	if err := n.Read(ctx, nil); err != nil {
 		return err
 	}
-	return writeApplied(ctx, n, c, w)
+	return writeApplied(ctx, n, c, whileStateIsRight(n, w))
+}
+
+// whileStateIsRight returns a writer that fails once the node knows that its state is wrong. That
+// verdict may arrive after the read, although the state was already wrong then.
+func whileStateIsRight(n *engine.Node, w io.Writer) io.Writer {
+	return writerFunc(func(b []byte) (int, error) {
+		if err := n.CheckState(); err != nil {
+			return 0, err
+		}
+		return w.Write(b)
+	})
 }
 
 // writeApplied writes a backup of whatever this node has applied, which may be stale.
@@ -42,10 +53,6 @@ func writeApplied(ctx context.Context, n *engine.Node, c *base.Config, w io.Writ
 
 	out := writerFunc(func(b []byte) (int, error) {
 		if err := ctx.Err(); err != nil {
-			return 0, err
-		}
-		// The verdict may arrive after the read, although the state was already wrong then.
-		if err := n.CheckServing(); errors.Is(err, base.ErrAstray) {
 			return 0, err
 		}
 		return w.Write(b)
@@ -88,13 +95,15 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 		control := http.NewResponseController(w)
 		w.Header().Set("Content-Type", "application/octet-stream")
 
-		// A node that has never caught up, or whose state is wrong, has nothing worth saving.
+		// A node that has never caught up has nothing worth saving. A wrong state may be worth it,
+		// but only to a client that asks for whatever the node has.
 		worthSaving := func() bool {
-			err := n.CheckServing()
+			err := n.CheckAvailable()
 			return err == nil || errors.Is(err, base.ErrRival)
 		}
 		var err error
-		if !worthSaving() || !r.URL.Query().Has(StaleQuery) {
+		stale := worthSaving() && r.URL.Query().Has(StaleQuery)
+		if !stale {
 			err = n.Read(r.Context(), nil)
 		}
 		if err != nil {
@@ -107,12 +116,16 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 		}
 
 		notice.ActorOf(r.Context()).Record("backup", true)
-		err = writeApplied(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
+		var out io.Writer = writerFunc(func(b []byte) (int, error) {
 			began = true
 			// It fails only if Write will.
 			_ = control.SetWriteDeadline(time.Now().Add(clientStallTimeout))
 			return w.Write(b)
-		}))
+		})
+		if !stale {
+			out = whileStateIsRight(n, out)
+		}
+		err = writeApplied(r.Context(), n, c, out)
 		if err == nil {
 			return
 		}

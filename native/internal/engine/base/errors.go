@@ -16,7 +16,9 @@ var (
 	ErrNotReady       error = unavailableError("not ready: this node has not caught up with its cluster yet")
 	ErrAstray         error = unavailableError("this node's state differs from the majority's: ask another node")
 	ErrReplayChanged  error = unavailableError(
-		"this node's results differ after a restart, and its peers have not confirmed them: roll its code back, or ask another node")
+		"this node serves no clients, because its results differ after a restart: " + rollBackOrAccept)
+	ErrRestoreLostData error = unavailableError(
+		"this node serves no clients, because its Restore has lost data of a snapshot: " + rollBackOrAccept)
 	ErrRemoved error = unavailableError(
 		"this node was removed from the cluster and serves no clients: shut it down, or run `synod member add` against another node to let it rejoin")
 	ErrRival error = unavailableError(
@@ -29,6 +31,13 @@ var (
 	ErrStopped          = errors.New("the node has stopped")
 	ErrOlderNode        = errors.New("all nodes must run a version that supports this feature")
 )
+
+const rollBackOrAccept = "ask another node, and roll this one's code back, or accept its state with Group.AcceptState"
+
+// ErrOutvoted is ErrAstray with the remedy for a user's machine.
+var ErrOutvoted = fmt.Errorf(
+	"%w, and correct this one's code or replace its disk, or accept its state with Group.AcceptState",
+	ErrAstray)
 
 // unavailableError is an error that wraps ErrNoLeader, so that callers who check only for
 // ErrNoLeader handle it too. Its text does not mention the leader, because the cluster may have

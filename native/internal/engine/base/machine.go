@@ -55,6 +55,9 @@ type Result struct {
 	Unhashed bool
 	// Digest is a checksum of the response for nodes to compare, or 0 if there is none.
 	Digest uint32
+	// Accepted reports that the entry has given every node the same state, so that no earlier
+	// difference counts any more.
+	Accepted bool
 }
 
 // A Summary holds everything that the event loop knows about the machine's state. The loop never
@@ -65,6 +68,9 @@ type Summary struct {
 	Level    uint16 // the feature level that the log has reached
 	Memo     string // pending membership changes; see package member
 	Revision int64  // shown in status lines; 0 if the machine has none
+
+	// Rebuilt reports that a user's machine has restored a snapshot since the process began.
+	Rebuilt bool
 
 	Bytes         int64 // the size of the data, or 0 if it is unknown
 	SnapshotBytes int64 // the expected size of a snapshot
@@ -93,6 +99,9 @@ type Image struct {
 	Level uint16
 	// WriterLevel is the highest level that the writer's code supported, or 0 if that is unknown.
 	WriterLevel uint16
+	// MustRoundTrip reports that a node refuses to serve if restoring this snapshot loses data. It
+	// is false up to release 0.12, so that an upgrade of Synod alone stops no node.
+	MustRoundTrip bool
 	// Checkpoint reports that the snapshot lacks the data of a DiskMachine, which must itself hold
 	// the slots up to DataSlot.
 	Checkpoint bool

@@ -71,6 +71,15 @@ type UserMachine interface {
 	// Probe returns a view that writes nothing. Its WriteTo returns ErrEmptySnapshot if the user's
 	// snapshot has no bytes.
 	Probe(paxos.Slot) io.WriterTo
+	// RestoreLoss returns the loss that the last Restore is known to have caused, or nil. Any
+	// goroutine may call it.
+	RestoreLoss() *RestoreLoss
+}
+
+// A RestoreLoss describes data of a snapshot that a user's machine lacks after restoring it.
+type RestoreLoss struct {
+	Detail  string // it may quote the state, so it is only for the log
+	Refuses bool   // see Image.MustRoundTrip
 }
 
 // ErrEmptySnapshot is returned by a view from FreezeFirst or Probe if the machine's Snapshot

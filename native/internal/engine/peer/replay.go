@@ -30,21 +30,20 @@ type savedResults struct {
 // Replay compares the results that a base.UserMachine computes from the log at startup with those
 // that it had computed before the restart. It needs no peer, and has its verdict before the first
 // client is served. The zero value does nothing.
-//
-// A difference is only a suspicion, because unchanged code may encode a result in another way. The
-// node therefore keeps serving, unless a majority contradicts it too.
 type Replay struct {
 	storage *storage.Storage
 	saved   savedResults
 
-	hashMatches, differs bool // the outcome of the replay so far
-	finished             bool
-	trusted              bool
-	joining              bool // the node began without a state, and has met no agreeing majority
+	differs    atomic.Bool // any goroutine may read it
+	reproduced bool        // the replay has computed the saved results again
+	rebuilt    bool        // see base.Summary
+	finished   bool
+	trusted    bool
+	joining    bool // the node began without a state, and has met no agreeing majority
 
-	// The remaining fields are only used while the replay is suspect.
-	undisputed paxos.NodeSet // the peers that had no other state when they were last connected
-	refuses    atomic.Bool   // any goroutine may read it
+	// unhashedFrom is the first of the differing results, if the state hash does not cover them.
+	// Only a peer's digests can then confirm them.
+	unhashedFrom paxos.Slot
 }
 
 func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
@@ -60,35 +59,18 @@ func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
 func (r *Replay) Trust() { r.trusted = true }
 
 // NoteJoining records that this node gets its state from its peers.
-func (r *Replay) NoteJoining() { r.joining = !r.differs }
-
-// Unconfirmed reports whether the results are suspect, or may yet inherit a peer's suspicion.
-func (r *Replay) Unconfirmed() bool { return r.Suspect() || r.joining }
-
-func (r *Replay) inherited() bool { return r.differs && r.saved.Slot == 0 }
+func (r *Replay) NoteJoining() { r.joining = !r.differs.Load() }
 
 // Matches reports whether the replay has reproduced saved results.
-func (r *Replay) Matches() bool { return r.hashMatches && !r.differs }
-
-// Suspect reports whether the replay has changed results that the state hash covers. The node then
-// keeps its hash to itself, so that a faulty deploy to most nodes cannot outvote the others.
-func (r *Replay) Suspect() bool { return r.differs && r.saved.Level > 0 }
-
-// Refuses reports whether a connected majority contradicts a suspect replay, so that the node must
-// serve no clients. Any goroutine may call it.
-func (r *Replay) Refuses() bool { return r.refuses.Load() }
+func (r *Replay) Matches() bool { return r.reproduced && !r.differs.Load() }
 
 func (r *Replay) condition() health.Condition {
-	switch {
-	case r.Refuses():
-		return health.ReplayRefused.New()
-	case r.inherited():
+	if r.saved.Slot == 0 {
 		return health.ReplayDiffers.Saying(
-			"this node's data may be wrong, because it joined peers whose results differ after a restart")
-	case r.differs:
-		return health.ReplayDiffers.New()
+			"this node serves no clients, because it joined peers whose results differ after a restart")
 	}
-	return health.Condition{}
+	return health.ReplayDiffers.Saying(
+		"the results of old commands differ after a restart, so this node serves no clients")
 }
 
 func (r *Replay) compare(slot paxos.Slot, hash uint64, results *Results) {
@@ -96,21 +78,43 @@ func (r *Replay) compare(slot paxos.Slot, hash uint64, results *Results) {
 		return
 	}
 	digest, known := results.digestOf(r.saved.First, slot)
-	r.hashMatches = hash == r.saved.Hash
-	r.differs = !r.hashMatches || (known && digest != r.saved.Digest)
+	differs := hash != r.saved.Hash || (known && digest != r.saved.Digest)
+	r.differs.Store(differs)
+	// At version 0, the hash would also match a snapshot of the changed state.
+	r.reproduced = !differs && (known || r.saved.Level > 0 || !r.saved.Changed)
+}
+
+// forgetUpTo drops the saved results, if they precede a state that all nodes have accepted.
+func (r *Replay) forgetUpTo(slot paxos.Slot) {
+	if r.saved.Slot >= slot {
+		return
+	}
+	r.saved = savedResults{}
+	r.differs.Store(false)
+	r.unhashedFrom = 0
+	r.trusted = true
+	r.storage.SideFiles.Set(datafile.Results, nil)
 }
 
 // FinishReplay reaches the verdict, once the log has been replayed.
 func (hc *HashChecker) FinishReplay() {
 	r := &hc.Replay
-	// A repair may have stored the changed state in a snapshot, which leaves nothing to compare.
-	if r.saved.Changed && !r.hashMatches {
-		r.differs = true
+	contradicted := r.differs.Load()
+	// A machine on disk keeps the changed state, which leaves nothing to compare.
+	if r.saved.Changed && !r.reproduced {
+		r.differs.Store(true)
 	}
 	r.finished = true
 	hc.replayedSlot = hc.lastSlot
-	if r.differs {
-		hc.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
+	if !r.differs.Load() {
+		return
+	}
+
+	hc.cfg.Logger.Error(r.condition().String(), "slot", r.saved.Slot)
+	keepsChangedData := r.storage.Log.HasExternalState() && !r.rebuilt
+	if r.saved.Level == 0 && (contradicted || keepsChangedData) {
+		r.unhashedFrom = max(r.saved.First, 1)
+		hc.Results.doubt(r.unhashedFrom)
 	}
 }
 
@@ -122,57 +126,43 @@ func (hc *HashChecker) inheritSuspicion() {
 	case !r.joining:
 	case slices.ContainsFunc(hc.peerReports[:], frame.StateReport.Suspect):
 		r.joining = false
-		r.differs = true
-		r.saved = savedResults{Level: 1, Changed: true} // the peer's version is at least 1
-		hc.cfg.Logger.Warn(r.condition().String())
+		r.differs.Store(true)
+		r.saved = savedResults{Level: 1, Changed: true}
+		hc.cfg.Logger.Error(r.condition().String())
 	case hc.agreeingMajority() != 0:
 		r.joining = false
 	}
 }
 
-// checkSuspectReplay takes the place of checkDivergence while the replay is suspect. It stores no
-// verdict, because that would outlast the rollback.
-func (hc *HashChecker) checkSuspectReplay() {
+// endSuspicionIfConfirmed keeps the new results if a majority shares them. The earlier results were
+// the wrong ones then, and this code corrects them. A suspect node sends no hash, so the nodes of a
+// faulty deploy cannot vouch for each other.
+func (hc *HashChecker) endSuspicionIfConfirmed() {
 	r := &hc.Replay
-	r.undisputed &^= hc.connected
-	for id := hc.connected.Next(0); id != paxos.NoNode; id = hc.connected.Next(id + 1) {
-		// A peer sends no hash if its own replay is suspect, or if it has no state yet.
-		abstains := hc.peerReports[id].Process != 0 && hc.peerReports[id].Slot == 0
-		confirms := hc.matchingPeers.Has(id) && hc.comparedAt[id] >= hc.replayedSlot
-		if abstains || confirms {
-			r.undisputed = r.undisputed.With(id)
+	if !r.differs.Load() || hc.restoreLostData() {
+		return
+	}
+
+	confirming := paxos.NodeSet(0)
+	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
+		if hc.comparedAt[id] >= hc.replayedSlot && hc.confirmsReplay(id) {
+			confirming = confirming.With(id)
 		}
 	}
-	majority := hc.agreeingMajority()
-	r.refuses.Store(majority != 0 && !majority.Has(hc.cfg.Node))
-}
-
-// ReplayDisputed reports whether the replay is suspect, and a peer may still have the earlier
-// state. That includes a voter that has not been compared yet, because it may be the only one that
-// a faulty deploy has not reached.
-func (hc *HashChecker) ReplayDisputed() bool {
-	if !hc.Replay.Suspect() || !hc.replica.IsOpen() {
-		return false
+	if confirming != 0 && hc.isMajority(confirming.With(hc.cfg.Node)) {
+		r.differs.Store(false)
+		hc.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
 	}
-	members := hc.replica.Era().Members
-	others := members.Voters().Without(hc.cfg.Node) &^ members.Witnesses()
-	return hc.differingPeers != 0 || others&^hc.Replay.undisputed != 0
 }
 
-// ReplayContradicted reports whether the replay is suspect, and a connected peer has another state.
-func (hc *HashChecker) ReplayContradicted() bool {
-	return hc.Replay.Suspect() && hc.differingPeers != 0
-}
-
-// RollbackNeedsLog reports whether removing the older snapshots and the log could keep a rollback
-// from restoring the earlier results.
-func (hc *HashChecker) RollbackNeedsLog() bool {
-	r := &hc.Replay
-	if !r.Suspect() {
-		return false
+// confirmsReplay reports whether a peer whose hash matches has the results of this node's replay.
+func (hc *HashChecker) confirmsReplay(id paxos.NodeID) bool {
+	if hc.Replay.unhashedFrom == 0 {
+		return hc.digestsCoverReplay(id) || hc.hasMatchedForLong(id)
 	}
-	canReplay := r.storage.Files.Inventory().Covered() <= r.saved.Slot
-	return canReplay || r.inherited() || hc.ReplayDisputed()
+	// Later results prove nothing about these, unless the majority has rejected the earlier ones.
+	return hc.Results.confirms(id, hc.Replay.saved.Slot) ||
+		(hc.verdict.resultReplaced && hc.hasMatchedForLong(id))
 }
 
 // SaveResults saves the digest for the next start, which must be certain to replay the given slot.
@@ -184,29 +174,21 @@ func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 		return
 	}
 
-	// The earlier results were the wrong ones, and this code corrects them. A suspect node
-	// sends no hash, so the nodes of a faulty deploy cannot vouch for each other.
-	if r.Suspect() && hc.matchingPeers != 0 && hc.isMajority(hc.agreeingPeers().With(hc.cfg.Node)) {
-		r.differs = false
-		r.refuses.Store(false)
-		hc.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
-	}
-
 	newest := s.Files.Inventory().Newest
 	slot = min(slot, hc.lastSlot)
+	// The next replay would begin after the first saved result, and could not compute the digest.
+	snapshotCoversFirst := r.saved.First != 0 && newest >= r.saved.First
 	switch hash := hc.hashes[slot%stateHashHistoryLen]; {
-	case r.Suspect():
-		// Otherwise the next replay finds the difference again. A needless mark would outlast a
-		// rollback to release 0.5, which ignores this file and writes later snapshots.
+	case r.differs.Load():
+		// Otherwise the next replay finds the difference again.
 		if s.Log.HasExternalState() || s.Repair.Found.Load() > 0 || newest >= r.saved.Slot {
 			r.saved.Changed = true
 		}
-	// Keep the earlier results for as long as a rollback can bring them back.
-	case r.differs && level == 0 && newest < r.saved.First:
+	case hc.restoreLostData(): // a rollback must find the results that the right state gave
 		return
 	case !r.trusted || slot < max(hc.firstSlot, 1) || hc.lastSlot-slot >= stateHashHistoryLen:
 		return
-	case slot != r.saved.Slot || hash != r.saved.Hash || r.saved.Changed:
+	case slot != r.saved.Slot || hash != r.saved.Hash || r.saved.Changed || snapshotCoversFirst:
 		r.saved = savedResults{Slot: slot, Level: level, Hash: hash}
 		first := hc.Results.firstResultAfter(newest)
 		if digest, known := hc.Results.digestOf(first, slot); known {
@@ -221,16 +203,25 @@ func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 // checksToTrustHashes is the number of checks in which a peer can send all the digests that it has.
 const checksToTrustHashes = digestHistorySlots/(2*digestsPerMessage) + 2
 
+// hasMatchedForLong reports whether a peer has had the time to contradict any of its matches.
+func (hc *HashChecker) hasMatchedForLong(id paxos.NodeID) bool {
+	return hc.Results.peerComparisons[id].hashChecks >= checksToTrustHashes
+}
+
+func (hc *HashChecker) digestsCoverReplay(id paxos.NodeID) bool {
+	c := &hc.Results.peerComparisons[id]
+	return c.anyMatched && c.comparedUpTo >= hc.replayedSlot
+}
+
 // agreeingPeers returns the peers whose results are known to equal those of this node's replay.
 func (hc *HashChecker) agreeingPeers() (out paxos.NodeSet) {
 	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
 		c := &hc.Results.peerComparisons[id]
 		// A peer that has started from a snapshot has no digests for those slots. Its hash has to
 		// do, which says nothing about results at version 0.
-		hashSuffices := hc.level > 0 && c.hashChecks >= checksToTrustHashes
-		digestsCoverReplay := c.anyMatched && c.comparedUpTo >= hc.replayedSlot
+		hashSuffices := hc.level > 0 && hc.hasMatchedForLong(id)
 		if c.firstMismatchSlot() == 0 && hc.comparedAt[id] >= hc.replayedSlot &&
-			(digestsCoverReplay || hashSuffices) {
+			(hc.digestsCoverReplay(id) || hashSuffices) {
 			out = out.With(id)
 		}
 	}
@@ -243,20 +234,15 @@ func (hc *HashChecker) QuorumAgrees() bool {
 	members := hc.replica.Era().Members
 	same := hc.agreeingPeers().With(hc.cfg.Node)
 	voters := members.Voters() &^ members.Witnesses()
-	return !hc.Replay.differs && !hc.Diverged() && 2*(same&voters).Len() > voters.Len() &&
+	return hc.CheckState() == nil && 2*(same&voters).Len() > voters.Len() &&
 		hc.connected&voters&^same == 0
 }
 
 // CheckRise returns an error if the version of a base.UserMachine must not rise, because its state
 // may be wrong. A rise would rule out the rollback that can still correct that state.
 func (hc *HashChecker) CheckRise() error {
-	switch {
-	case hc.Replay.storage == nil: // the key-value store may need a rise for its alarm CORRUPT
-	case hc.Replay.differs:
-		return base.VersionError(
-			"the version cannot rise, because this node's results differ after a restart: roll the code back, and put the change behind a new version. " +
-				`If the code is unchanged, see "When a restart changes results" in the manual`)
-	case hc.MayBeWrong():
+	// The key-value store may need a rise for its alarm CORRUPT.
+	if hc.userMachine != nil && hc.MayBeWrong() {
 		return base.VersionError(
 			"the version cannot rise, because the states of the nodes differ: run `synod status` to see how to repair them")
 	}

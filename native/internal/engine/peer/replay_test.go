@@ -18,7 +18,7 @@ func replayDiffers(saved savedResults, lastResult uint32) bool {
 		results.Executed(paxos.Slot(i+2), digest)
 		r.compare(paxos.Slot(i+2), 99, results)
 	}
-	return r.differs
+	return r.differs.Load()
 }
 
 func TestStoredResultsFileKeepsItsMeaning(t *testing.T) {

@@ -17,18 +17,20 @@ const (
 	digestMessageVersion = 1
 	digestHeaderBytes    = 1 + 8 + 8
 
-	initialStateNoteFormat = 2
+	initialStateNoteFormat  = 2
+	acceptsStatesNoteFormat = 3
 )
 
 // Results finds the slot in which two machines first returned different results. Each node sends
 // its peers a digest of every result. The node that executed a slot first therefore has both
-// digests, and tells the other one if they differ. Results only reports; see HashChecker for the
-// comparison that takes a node out of service.
+// digests, and tells the other one if they differ. HashChecker counts such a difference like one
+// between hashes, which do not cover the results at version 0.
 //
-// The digests travel in frames of kind Note, which package rsm of release 0.3 ignores. A note holds
-// its format (1), the first slot known to differ from the receiver or 0 (8), the slot of the first
-// digest (8), and a digest for each slot from there on (4), which is 0 if there was no result.
-// A note of format 2, which release 0.4 ignores, holds only the sender's InitialDigest (4).
+// The digests travel in frames of kind Note, and a node ignores formats that it does not know. A
+// note holds its format (1), the first slot known to differ from the receiver or 0 (8), the slot of
+// the first digest (8), and a digest for each slot from there on (4), which is 0 if there was no
+// result. A note of format 2 holds only the sender's InitialDigest (4). One of format 3 holds
+// nothing else, and says that the sender can execute the entries that accept a state.
 type Results struct {
 	// InitialDigest describes the state with which this process has started a new data directory,
 	// or is 0. Equal states may have different digests, so a difference must remain a warning.
@@ -42,6 +44,9 @@ type Results struct {
 	// digestsSentUpTo is the value of nextDigestSlot at the last call of Send.
 	digestsSentUpTo paxos.Slot
 	peerComparisons [paxos.MaxNodes]digestComparison
+
+	acceptedAt paxos.Slot // the slot of the last accepted state, before which nothing counts
+	doubtFrom  paxos.Slot // see doubt
 }
 
 type digestComparison struct {
@@ -49,12 +54,14 @@ type digestComparison struct {
 	firstUnsentSlot                   paxos.Slot
 	ownMismatchSlot, peerMismatchSlot paxos.Slot // the first that each side has seen, or 0
 	initialStatesDiffer               bool
+	acceptsStates                     bool
 
 	// quietSends counts the calls of Send without a new digest since the last handshake, and
 	// repeatedAt is its value at the last repetition.
 	quietSends, repeatedAt int
 
 	comparedUpTo paxos.Slot // the last slot of the peer's notes that this node had executed
+	confirmed    paxos.Slot // how many slots from Results.doubtFrom on have had the same result
 	anyMatched   bool       // both nodes have had the same result in some slot
 	hashChecks   int        // how often the state hashes have matched
 }
@@ -99,6 +106,44 @@ func (r *Results) Executed(slot paxos.Slot, digest uint32) {
 	if r.nextDigestSlot-r.firstDigestSlot > digestHistorySlots {
 		r.firstDigestSlot++
 	}
+}
+
+// digestAt returns the digest of a slot's result, or 0 if this process does not have it.
+func (r *Results) digestAt(slot paxos.Slot) uint32 {
+	if slot < r.firstDigestSlot || slot >= r.nextDigestSlot {
+		return 0
+	}
+	return r.digests[slot%digestHistorySlots]
+}
+
+// forgetUpTo drops the results and the differences before a state that all nodes have accepted.
+func (r *Results) forgetUpTo(slot paxos.Slot) {
+	r.acceptedAt = slot
+	r.firstDigestSlot = max(r.firstDigestSlot, r.nextDigestSlot)
+	r.InitialDigest = 0
+	r.doubtFrom = 0
+	for id := range r.peerComparisons {
+		c := &r.peerComparisons[id]
+		*c = digestComparison{processID: c.processID, acceptsStates: c.acceptsStates}
+	}
+}
+
+// doubt begins to track which peers confirm this node's results from the given slot on, unless an
+// earlier slot is in doubt already.
+func (r *Results) doubt(slot paxos.Slot) {
+	if slot == 0 || (r.doubtFrom != 0 && r.doubtFrom <= slot) {
+		return
+	}
+	r.doubtFrom = slot
+	for id := range r.peerComparisons {
+		r.peerComparisons[id].confirmed = 0
+	}
+}
+
+// confirms reports whether a peer has had the same results from the first slot in doubt to last.
+func (r *Results) confirms(id paxos.NodeID, last paxos.Slot) bool {
+	confirmed := r.peerComparisons[id].confirmed
+	return confirmed != 0 && r.doubtFrom+confirmed > last
 }
 
 // None reports whether this process has computed no result yet.
@@ -184,18 +229,27 @@ func (r *Results) OnNote(from paxos.NodeID, note []byte) {
 		r.logger.Warn(r.initialStateWarning(from).String())
 	}
 
+	if len(note) == 1 && note[0] == acceptsStatesNoteFormat {
+		c.acceptsStates = true
+	}
 	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
 	}
 
 	known := c.firstMismatchSlot()
 	c.peerMismatchSlot = paxos.Slot(le.Uint64(note[1:]))
+	if c.peerMismatchSlot <= r.acceptedAt { // the peer has not reached the accepted state yet
+		c.peerMismatchSlot = 0
+	}
 	s := paxos.Slot(le.Uint64(note[9:]))
 	b := note[digestHeaderBytes:]
 	for ; len(b) >= 4 && s < r.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
 		own := r.digests[s%digestHistorySlots]
 		other := le.Uint32(b)
 		c.comparedUpTo = max(c.comparedUpTo, s)
+		if s == r.doubtFrom+c.confirmed && s >= r.firstDigestSlot && own == other {
+			c.confirmed++
+		}
 		switch {
 		case s < r.firstDigestSlot || own == 0 || other == 0:
 		case own == other:

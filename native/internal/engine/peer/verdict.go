@@ -17,6 +17,18 @@ type verdictFileContent struct {
 	Majority paxos.NodeSet `json:"majority"` // the nodes that agreed with each other
 	// Confirmed is false while their agreement is known only from reports that may be outdated.
 	Confirmed bool `json:"confirmed"`
+	// Result exists from version 2 on, if only the results differed, and not the hashes.
+	Result *rejectedResult `json:"result,omitempty"`
+}
+
+// A rejectedResult is a result that the majority has contradicted. The hashes still match in this
+// case, so only a change of that result can end the verdict.
+type rejectedResult struct {
+	Slot   paxos.Slot `json:"slot"`
+	Digest uint32     `json:"digest"` // this node's
+	// Chosen is the last slot that a snapshot of the wrong state can have. The node writes none
+	// after the verdict, so a later one comes from a peer.
+	Chosen paxos.Slot `json:"chosen"`
 }
 
 // checksToConfirmVerdict is the number of checks after which the peers' reports cannot be outdated.
@@ -30,6 +42,10 @@ type verdict struct {
 	inForce atomic.Bool // any goroutine may read it
 	checks  int         // the number of checks that have supported it
 	files   *storage.SideFiles
+
+	// resultReplaced is true if this process has computed another result than the rejected one, or
+	// has a peer's state.
+	resultReplaced bool
 }
 
 // load reads the file at startup. A file that is unreadable or damaged still counts.
@@ -43,6 +59,21 @@ func (v *verdict) load(s *storage.Storage) {
 		v.verdictFileContent = verdictFileContent{}
 	}
 	v.inForce.Store(true)
+}
+
+// onExecuted notes the digest of a slot's result.
+func (v *verdict) onExecuted(slot paxos.Slot, results *Results) {
+	if v.Result != nil && slot == v.Result.Slot {
+		digest := results.digestAt(slot)
+		v.resultReplaced = digest != 0 && digest != v.Result.Digest
+	}
+}
+
+// onRestored notes that a snapshot has replaced the state.
+func (v *verdict) onRestored(slot paxos.Slot) {
+	if v.Result != nil && slot > v.Result.Chosen {
+		v.resultReplaced = true
+	}
 }
 
 // save makes the file agree with the verdict.
@@ -88,9 +119,39 @@ func (hc *HashChecker) recordVerdict(majority paxos.NodeSet) {
 	if !v.inForce.Swap(true) {
 		v.verdictFileContent = verdictFileContent{Version: 1, Slot: slot, Majority: majority}
 		v.checks = 0
+		v.resultReplaced = false
+	}
+
+	// Equal hashes show no agreement if this node has that hash too.
+	if peers := majority & hc.onlyResultsDiffer; peers != 0 {
+		sameHashes = false
+		hc.recordRejectedResult(hc.Results.peerComparisons[peers.Next(0)].firstMismatchSlot())
 	}
 	v.checks++
 	v.Confirmed = v.Confirmed || sameHashes || v.checks >= checksToConfirmVerdict
+}
+
+func (hc *HashChecker) recordRejectedResult(slot paxos.Slot) {
+	v := &hc.verdict
+	if slot == 0 || (v.Result != nil && !v.resultReplaced) {
+		return
+	}
+	v.Version = 2
+	v.Result = &rejectedResult{
+		Slot:   slot,
+		Digest: hc.Results.digestAt(slot),
+		Chosen: hc.replica.Prefix(),
+	}
+	v.resultReplaced = false
+	hc.Results.doubtFrom = 0 // any earlier doubt has been resolved
+	hc.Results.doubt(slot)
+}
+
+// clearsRejectedResult reports whether a peer's match counts despite a rejected result.
+func (hc *HashChecker) clearsRejectedResult(id paxos.NodeID) bool {
+	v := &hc.verdict
+	return v.Result == nil || hc.Results.confirms(id, v.Result.Slot) ||
+		(v.resultReplaced && hc.hasMatchedForLong(id))
 }
 
 // matchesMajoritySince reports whether a majority has matched this node after the given slot or a
@@ -99,7 +160,7 @@ func (hc *HashChecker) recordVerdict(majority paxos.NodeSet) {
 func (hc *HashChecker) matchesMajoritySince(slot paxos.Slot) bool {
 	same := paxos.NodeSet(0).With(hc.cfg.Node)
 	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
-		if hc.comparedAt[id] >= slot {
+		if hc.comparedAt[id] >= slot && hc.clearsRejectedResult(id) {
 			same = same.With(id)
 		}
 	}

@@ -1,6 +1,7 @@
 package plain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -44,6 +45,10 @@ func Do(ctx context.Context, n *engine.Node, maxBytes int, command []byte) ([]by
 	if err == nil && cap(*entry) <= maxPooledEntryBytes {
 		entryBufferPool.Put(entry)
 	}
+	// The node may have learned that its state is wrong while the command was in flight.
+	if wrong := n.CheckState(); err == nil && wrong != nil {
+		return nil, fmt.Errorf("%w: %v", base.ErrUnknownOutcome, wrong)
+	}
 	// Wrap context errors too, so that a caller needs only one check to find out whether the
 	// command may still take effect.
 	if err != nil && err == ctx.Err() {
@@ -57,36 +62,50 @@ func Read(ctx context.Context, n *engine.Node, read func()) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return Guard(read, func(guarded func()) error { return n.Read(ctx, guarded) })
+	return guard(read, n, func(guarded func()) error { return n.Read(ctx, guarded) })
 }
 
 // Guard lets run call a user's function on one of the engine's goroutines. If that function panics
 // or calls runtime.Goexit, the engine continues, and the caller of Guard does the same instead.
-func Guard(read func(), run func(guarded func()) error) error {
+func Guard(read func(), run func(guarded func()) error) error { return guard(read, nil, run) }
+
+// guard is like Guard. Unless n is nil, it also fails instead of calling read on a wrong state.
+func guard(read func(), n *engine.Node, run func(guarded func()) error) error {
 	if read == nil {
 		read = func() {}
 	}
 
-	var panicked any
-	var aborted bool
+	var outcome struct { // one variable needs only one allocation
+		wrongState error
+		panicked   any
+		aborted    bool
+	}
 	err := run(func() {
+		// The node may have learned that its state is wrong while the read was waiting.
+		if n != nil {
+			outcome.wrongState = n.CheckState()
+		}
+		if outcome.wrongState != nil {
+			return
+		}
+
 		// Nothing can stop Goexit, so read needs a goroutine of its own. The engine waits for it,
 		// which keeps a simulation deterministic.
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			defer func() { panicked = recover() }()
-			aborted = true
+			defer func() { outcome.panicked = recover() }()
+			outcome.aborted = true
 			read()
-			aborted = false
+			outcome.aborted = false
 		}()
 		<-done
 	})
 
-	if panicked != nil {
-		panic(panicked)
-	} else if aborted {
+	if outcome.panicked != nil {
+		panic(outcome.panicked)
+	} else if outcome.aborted {
 		runtime.Goexit()
 	}
-	return err
+	return cmp.Or(err, outcome.wrongState)
 }

@@ -42,11 +42,14 @@ func (Codec) MemoWasSet(response []byte) (bool, error) { return len(response) > 
 func (Codec) MustHold(entry []byte) bool {
 	setsMemo := len(entry) > 0 && entry[0] == entrySetMembershipMemo
 	raisesVersion := len(entry) == 3 && entry[0] == entryRaiseVersion && le.Uint16(entry[1:]) > 0
-	return setsMemo || raisesVersion
+	acceptsState := len(entry) > 0 && entry[0] == entryAcceptState
+	return setsMemo || raisesVersion || acceptsState
 }
 
 // IsUrgent implements base.Codec.
-func (Codec) IsUrgent(entry []byte) bool { return len(entry) > 0 && entry[0] != entryUserCommand }
+func (Codec) IsUrgent(entry []byte) bool {
+	return len(entry) > 0 && entry[0] != entryUserCommand && entry[0] != entryStatePiece
+}
 
 // Describe implements base.Codec.
 func (Codec) Describe([]byte) string { return "command" }

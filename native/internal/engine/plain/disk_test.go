@@ -63,8 +63,8 @@ func TestStateMachineResumesFromAnyCheckpointOlderThanItsData(t *testing.T) {
 		for held := from; held < end; held++ {
 			// A peer restores a snapshot that was taken while the data was ahead of the log.
 			m, peer := attach(t, files[held]), attach(t, diskTextMachine{})
-			require.NoError(t, m.restoreSnapshot(from, 0, bytes.NewReader(checkpoints[from])))
-			require.NoError(t, peer.restoreSnapshot(from, 0,
+			require.NoError(t, m.restoreSnapshot(from, new(base.Image), bytes.NewReader(checkpoints[from])))
+			require.NoError(t, peer.restoreSnapshot(from, new(base.Image),
 				bytes.NewReader(contentOf(t, m.Export(from)))))
 			for _, m := range []*Machine{m, peer} {
 				for s := from + 1; s < end; s++ {

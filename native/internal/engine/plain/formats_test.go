@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // The files were written after the same two entries. They must never be written again.
@@ -30,8 +31,8 @@ func TestGoldenFilesOfSnapshotFormat2StayReadable(t *testing.T) {
 		bookmark: stored("bookmark-1", m.storedBookmark)}
 
 	restored, resumed := attach(t, diskTextMachine{}), attach(t, file)
-	require.NoError(t, restored.restoreSnapshot(2, 0, bytes.NewReader(snapshot)))
-	require.NoError(t, resumed.restoreSnapshot(2, 0, bytes.NewReader(checkpoint)))
+	require.NoError(t, restored.restoreSnapshot(2, new(base.Image), bytes.NewReader(snapshot)))
+	require.NoError(t, resumed.restoreSnapshot(2, new(base.Image), bytes.NewReader(checkpoint)))
 	for _, next := range []*Machine{restored, resumed} {
 		require.Equal(t, m.metadata, next.metadata)
 		run(next, 3, 2, "\x00hello") // a second copy has no effect

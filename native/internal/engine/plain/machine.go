@@ -13,11 +13,16 @@
 //	0  a command of the user's machine, which follows
 //	1  raise the version in effect to the number that follows (2)
 //	2  replace the memo if it is unchanged: length of the old one (4), the old one, the new one
+//	3  begin the transfer of a state, which the slot of this entry identifies
+//	4  add to that state: the slot that identifies the transfer (8), a piece of the user's snapshot
+//	5  replace the user's data with that state: the slot that identifies the transfer (8)
+//
+// A command or a rise of the version ends a transfer, whose further entries then have no effect.
 //
 // The machine's part of a snapshot is:
 //
 //	offset  bytes
-//	0       1      version of this format: 1 or 2
+//	0       1      version of this format: 1, 2 or 3
 //	1       2      version in effect
 //	3       8      hash of the identities of all executed commands
 //	11      8      highest client id that was evicted
@@ -27,13 +32,15 @@
 //	33      m      memo
 //	33+m    …      n sessions: client id (8), highest sequence number (8), number of the command
 //	               that used it last (8), a bit for each of the last 8,192 sequence numbers
-//	…       27     in format 2 only: 1 if the user's data follows or 0 in a checkpoint (1), and
+//	…       27     from format 2 on: 1 if the user's data follows or 0 in a checkpoint (1), and
 //	               the position of that data
+//	…       …      in format 3 only: the slot that identifies the transfer in progress (8), the
+//	               length of its pieces so far (4), and those pieces
 //	…       …      whatever the user's machine wrote, up to the end
 //
 // A position is the slot of the last command (8), the hash of identities after it (8), the digest
-// of results (8) and the version (2). Its slot may be higher than the snapshot's. Format 1, which
-// release 0.3 reads, is written whenever the snapshot's slot implies the position.
+// of results (8) and the version (2). Its slot may be higher than the snapshot's. Format 1 is
+// written whenever the snapshot's slot implies the position, and format 3 only during a transfer.
 //
 // A bookmark is its format, which is 1 (1), the ID of the data directory (16), a position, and a
 // CRC-32C of those (4). During a Restore, its slot is paxos.Forever.
@@ -64,6 +71,9 @@ const (
 	entryUserCommand = iota
 	entryRaiseVersion
 	entrySetMembershipMemo
+	entryBeginState
+	entryStatePiece
+	entryAcceptState
 )
 
 var le = binary.LittleEndian
@@ -98,6 +108,10 @@ type Machine struct {
 
 	origin      atomic.Uint64 // see Origin
 	initialUpTo atomic.Uint64 // see InitialUpTo
+
+	loss        atomic.Pointer[base.RestoreLoss] // see RestoreLoss
+	rebuilt     bool                             // see base.Summary
+	ownTransfer paxos.Slot                       // the last transfer of this process's state
 }
 
 // replicatedMetadata is the replicated state that this package keeps in addition to the user's
@@ -107,6 +121,7 @@ type replicatedMetadata struct {
 	commandHash    uint64
 	membershipMemo string
 	sessions       sessionTable
+	incoming       incomingState
 
 	applied       appliedPosition // of the user's data; zero in a snapshot of format 1
 	omitsUserData bool            // this is the head of a snapshot without the user's data
@@ -164,7 +179,7 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 			if len(e.Data) > 0 && e.Data[0] == entryUserCommand {
 				r = m.applyCommand(slot, e.Data[1:], wanted)
 			} else {
-				r.Response = m.applyInternalEntry(e.Data)
+				r = m.applyInternalEntry(slot, e.Data)
 			}
 		}
 	}
@@ -188,6 +203,7 @@ func (m *Machine) stateHash() (hash uint64, unknown bool) {
 // applyCommand passes a command to the user's machine, unless that already holds its slot.
 func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r base.Result) {
 	s := &m.metadata
+	s.incoming = incomingState{} // that state lacks this command
 	if slot <= s.applied.slot || m.fatalErr != nil || m.userMachine == nil {
 		return base.Result{Err: errResultLost}
 	}
@@ -197,7 +213,7 @@ func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r 
 	}
 	r.Digest = max(crc32.Checksum(response, castagnoli), 1)
 	s.applied = appliedPosition{slot, s.commandHash, s.applied.resultDigest, s.featureLevel}
-	// At version 0, the hash must stay the one that release 0.3 computes.
+	// At version 0, the hash leaves out the results. Stored hashes and running peers rely on that.
 	if s.featureLevel > 0 {
 		s.applied.resultDigest = (s.applied.resultDigest ^ uint64(r.Digest)) * fnvPrime
 	}
@@ -233,23 +249,26 @@ func (m *Machine) callApply(slot paxos.Slot, command []byte) []byte {
 
 // applyInternalEntry executes one of this package's own entries. An entry that cannot be decoded
 // has no effect on any node.
-func (m *Machine) applyInternalEntry(entry []byte) (response []byte) {
+func (m *Machine) applyInternalEntry(slot paxos.Slot, entry []byte) (r base.Result) {
 	if len(entry) == 0 {
-		return nil
+		return r
 	}
 	switch s, kind, body := &m.metadata, entry[0], entry[1:]; {
 	case kind == entryRaiseVersion && len(body) == 2 && le.Uint16(body) > s.featureLevel:
 		s.featureLevel = le.Uint16(body)
+		s.incoming = incomingState{} // that state has the format of the old version
 		m.activateMachineVersion()
 	case kind == entrySetMembershipMemo && len(body) >= 4 &&
 		int64(le.Uint32(body)) == int64(len(s.membershipMemo)):
 		if memo, unchanged := bytes.CutPrefix(body[4:], []byte(s.membershipMemo)); unchanged &&
 			len(memo) <= base.MaxMemoBytes {
 			s.membershipMemo = string(memo)
-			return []byte{1}
+			r.Response = []byte{1}
 		}
+	case kind >= entryBeginState && kind <= entryAcceptState:
+		return m.applyStateEntry(slot, kind, body)
 	}
-	return nil
+	return r
 }
 
 // Summary implements base.Machine.
@@ -259,6 +278,7 @@ func (m *Machine) Summary() base.Summary {
 	out := base.Summary{
 		Level:         s.featureLevel,
 		Memo:          s.membershipMemo,
+		Rebuilt:       m.rebuilt,
 		SnapshotBytes: last.size + max(m.appliedCommandBytes-last.commandBytes, 0),
 	}
 	if m.diskMachine != nil { // only a checkpoint is needed to trim the log

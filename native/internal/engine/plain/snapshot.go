@@ -12,7 +12,9 @@ import (
 )
 
 const (
-	snapshotFormatV1, snapshotFormatV2 = 1, 2 // without and with a position
+	snapshotFormatV1 = 1
+	snapshotFormatV2 = 2 // it adds a position
+	snapshotFormatV3 = 3 // it adds the transfer of a state
 
 	snapshotHeaderBytes = 33
 	encodedSessionBytes = 24 + sessionSeqWindow/8
@@ -44,7 +46,7 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 	head := m.metadata
 	commandBytes := m.appliedCommandBytes
 	if head.applied.resultDigest == 0 && head.applied.slot <= slot {
-		head.applied = appliedPosition{} // release 0.3 may have to read the snapshot
+		head.applied = appliedPosition{} // the snapshot's slot implies it
 	}
 	return sizeReportingSnapshot{
 		head.appendTo(nil),
@@ -59,7 +61,7 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 	r, err := image.Open()
 	if err == nil {
-		err = errors.Join(m.restoreSnapshot(slot, image.WriterLevel, r), r.Close())
+		err = errors.Join(m.restoreSnapshot(slot, image, r), r.Close())
 	}
 	if err != nil {
 		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
@@ -68,7 +70,7 @@ func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 	return nil
 }
 
-func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Reader) error {
+func (m *Machine) restoreSnapshot(slot paxos.Slot, image *base.Image, r io.Reader) error {
 	s, err := readReplicatedMetadata(r)
 	if err = cmp.Or(err, m.Commit()); err != nil {
 		return err
@@ -98,6 +100,26 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 		return m.fatalErr
 	}
 
+	// The user's Restore may never have met the initial state, which is often empty. Only newer
+	// code needs the call anyway, because it may have to set fields that the format lacks.
+	newerCode := m.maxVersion > s.featureLevel && m.maxVersion != image.WriterLevel
+	return m.replaceUserData(image.MustRoundTrip, func() (lost string, err error) {
+		checked := &errorTrackingReader{Reader: r}
+		if !unused || !m.beginsAs(checked, newerCode) {
+			lost, err = m.restoreAndCheck(checked, unused)
+		} else if s.applied.resultDigest == 0 {
+			m.initialUpTo.Store(uint64(slot))
+		}
+		return lost, cmp.Or(checked.err, err)
+	})
+}
+
+// RestoreLoss implements base.UserMachine.
+func (m *Machine) RestoreLoss() *base.RestoreLoss { return m.loss.Load() }
+
+// replaceUserData calls restore, which has the results of restoreAndCheck, between the steps that
+// a machine on disk needs to survive a crash. m.metadata must already describe the new data.
+func (m *Machine) replaceUserData(mustRoundTrip bool, restore func() (string, error)) error {
 	m.fatalErr = cmp.Or(m.fatalErr, m.noteRestore(true))
 	if m.fatalErr != nil {
 		return m.fatalErr
@@ -107,25 +129,26 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 		return err
 	}
 
-	checked := &errorTrackingReader{Reader: r}
-	// The user's Restore may never have met the initial state, which is often empty. Only newer
-	// code needs the call anyway, because it may have to set fields that the format lacks.
-	newerCode := m.maxVersion > s.featureLevel && m.maxVersion != writerVersion
-	if !unused || !m.beginsAs(checked, newerCode) {
-		err = m.userMachine.Restore(checked)
-	} else if s.applied.resultDigest == 0 {
-		m.initialUpTo.Store(uint64(slot))
+	lost, err := restore()
+	if err != nil {
+		m.fatalErr = err
+		return err
 	}
-	m.fatalErr = cmp.Or(checked.err, err)
-	if m.fatalErr != nil {
-		return m.fatalErr
+	var loss *base.RestoreLoss
+	if lost != "" {
+		loss = &base.RestoreLoss{
+			Detail:  fmt.Sprintf("the value at %.200s is missing or has changed", lost),
+			Refuses: mustRoundTrip,
+		}
 	}
+	m.loss.Store(loss)
+	m.rebuilt = true
 
 	// Nor may the new bookmark reach the disk before the new data.
 	if m.diskMachine != nil {
 		_, m.fatalErr = m.diskMachine.Sync()
 	}
-	if err := m.commitDurably(s.applied); err != nil {
+	if err := m.commitDurably(m.metadata.applied); err != nil {
 		return err
 	}
 	return m.noteRestore(false)
@@ -157,7 +180,10 @@ func (r *errorTrackingReader) peekAll(limit int) (rest []byte, ok bool) {
 func (m *replicatedMetadata) appendTo(b []byte) []byte {
 	t := &m.sessions
 	format := byte(snapshotFormatV1)
-	if m.omitsUserData || m.applied != (appliedPosition{}) {
+	switch {
+	case m.incoming.begunAt != 0:
+		format = snapshotFormatV3
+	case m.omitsUserData || m.applied != (appliedPosition{}):
 		format = snapshotFormatV2
 	}
 	b = le.AppendUint64(le.AppendUint16(append(b, format), m.featureLevel), m.commandHash)
@@ -168,13 +194,19 @@ func (m *replicatedMetadata) appendTo(b []byte) []byte {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, k.client), k.maxSeq), k.lastUse)
 		b = append(b, k.executedBitmap[:]...)
 	}
-	switch {
-	case format == snapshotFormatV1:
+	if format == snapshotFormatV1 {
 		return b
-	case m.omitsUserData:
-		return m.applied.appendTo(append(b, 0))
 	}
-	return m.applied.appendTo(append(b, 1))
+
+	dataFollows := byte(1)
+	if m.omitsUserData {
+		dataFollows = 0
+	}
+	b = m.applied.appendTo(append(b, dataFollows))
+	if format == snapshotFormatV3 {
+		b = m.incoming.appendTo(b)
+	}
+	return b
 }
 
 // readReplicatedMetadata decodes the output of appendTo. If it fails after reading the feature
@@ -192,9 +224,9 @@ func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 	count := int(le.Uint16(b[31:]))
 	format := b[0]
 	switch {
-	case format != snapshotFormatV1 && format != snapshotFormatV2:
+	case format < snapshotFormatV1 || format > snapshotFormatV3:
 		return s, fmt.Errorf("its state has format %d, and this program reads formats up to %d",
-			format, snapshotFormatV2)
+			format, snapshotFormatV3)
 	case memoBytes > base.MaxMemoBytes || count > maxSessions:
 		return s, fmt.Errorf("its header exceeds the limits: %d bytes of plans and %d sessions",
 			memoBytes, count)
@@ -224,12 +256,15 @@ func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 	}
 	s.omitsUserData = b[0] == 0
 	s.applied = decodeAppliedPosition(b[1:])
-	invalidSlot := (!s.omitsUserData && s.applied.slot == 0) ||
+	invalidSlot := (format == snapshotFormatV2 && !s.omitsUserData && s.applied.slot == 0) ||
 		s.applied.slot == restoreInProgressSlot
 	if b[0] > 1 || invalidSlot {
 		return s, errors.New("the position of its data is not valid")
 	}
-	return s, nil
+	if format == snapshotFormatV3 {
+		s.incoming, err = readIncomingState(r)
+	}
+	return s, err
 }
 
 // Load checks a snapshot by reading it to its end. The result holds only the size of the user's

@@ -33,9 +33,15 @@ type State struct {
 // Slot returns the last slot that the snapshot covers.
 func (s *State) Slot() paxos.Slot { return s.Record.Chosen }
 
-// SetWriterLevel records base.Image.WriterLevel. It is stored in the record's field Ballot, which
-// releases up to 0.6 leave at zero and never read.
-func (s *State) SetWriterLevel(level uint16) { s.Record.Ballot = paxos.Ballot(level) }
+// SetWriterLevel records base.Image.WriterLevel. It is stored in the low 16 bits of the record's
+// field Ballot, which has no other use in a snapshot.
+func (s *State) SetWriterLevel(level uint16) { s.Record.Ballot |= paxos.Ballot(level) }
+
+// mustRoundTripBit is the bit of the record's field Ballot that holds base.Image.MustRoundTrip.
+const mustRoundTripBit = 1 << 16
+
+// SetMustRoundTrip records base.Image.MustRoundTrip.
+func (s *State) SetMustRoundTrip() { s.Record.Ballot |= mustRoundTripBit }
 
 // Encode writes the file's content, unless stopped is closed meanwhile.
 func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
@@ -102,6 +108,7 @@ func Read(r io.Reader, load func(io.Reader) (base.Image, error)) (*State, error)
 func (s *State) loadImage(r io.Reader, load func(io.Reader) (base.Image, error)) (err error) {
 	s.Image, err = load(r)
 	s.Image.WriterLevel = uint16(s.Record.Ballot)
+	s.Image.MustRoundTrip = s.Record.Ballot&mustRoundTripBit != 0
 	return err
 }
 

@@ -209,7 +209,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 	s.Behind = !r.replicationLag.caughtUp || s.Stuck
 	if facts := (urgentFacts{
 		in, s.Leader, s.Votes, s.Behind, s.Stuck, s.Stalled, s.Full,
-		s.Removed, r.hashChecker.Diverged(),
+		s.Removed, r.hashChecker.CheckState() != nil,
 	}); facts != r.urgentFacts {
 		r.urgentFacts = facts
 		r.updateConditions()

@@ -28,13 +28,9 @@ type Snapshots struct {
 	Written, Failures atomic.Uint64
 	// First writes a snapshot before the log needs one.
 	First FirstSnapshot
-	// KeepLog must be true while a rollback needs the log to compute the right state again. A
-	// lack of space overrides it, because a full disk would stop the node. The log's growth
-	// meanwhile does not count toward the next snapshot, which would otherwise be due at once.
-	KeepLog bool
-	// Postpone doubles the growth of the log after which a snapshot is due. That leaves time for a
-	// rollback, even if a snapshot was nearly due before the restart.
-	Postpone bool
+	// StateIsWrong must be true while the machine's state is known to be wrong. No snapshot is
+	// written then, even if the disk fills up, because a rollback needs the older one and the log.
+	StateIsWrong bool
 
 	storage     *Storage
 	nodeStopped <-chan struct{}
@@ -53,8 +49,7 @@ type Snapshots struct {
 	extraSegmentNumber uint64     // that segment's number, counted from the start of the process
 	slotAtLastPrune    paxos.Slot // the newest snapshot at the last call of Files.Prune
 	pruneAt            paxos.Time // when Prune is retried for that snapshot
-	appendedBytes      int64      // Journal.appendedBytes at the last call of discountKeptLog
-	scannedKeys        int64      // Summary.ScannedKeys at the last call of ForgetGrowth
+	scannedKeys        int64      // Summary.ScannedKeys at the last call of forgetGrowth
 	rewriteRequests    []*logRewriteRequest
 	retention          peerRetentions
 	restoringPeers     restoringPeers
@@ -67,6 +62,7 @@ type Snapshots struct {
 	writeJob base.Job
 	// The remaining fields belong to the background job while it runs.
 	stateToWrite *snapshot.State // nil if the job only removes the older snapshot
+	viewIsWrong  bool
 	err          error
 
 	condition health.Condition // why the last attempt failed
@@ -106,10 +102,14 @@ func (ss *Snapshots) bytesToReserve(free, needs int64) int64 {
 	return needs
 }
 
-// maySaveSnapshot reports whether the node's identity is durable, in a record or a segment's
+// identityIsDurable reports whether the node's identity is durable, in a record or a segment's
 // header. A directory that has a snapshot but no identity looks as if it had lost its log, so no
 // node would start from it.
-func (s *Storage) maySaveSnapshot() bool { return s.Summarizer.identityRecord != nil }
+func (s *Storage) identityIsDurable() bool { return s.Summarizer.identityRecord != nil }
+
+func (s *Storage) maySaveSnapshot() bool {
+	return s.identityIsDurable() && !s.Snapshots.StateIsWrong
+}
 
 // startIfDue marks the log as removable as far as the older snapshot covers it, and begins a new
 // snapshot if one is due.
@@ -126,7 +126,6 @@ func (ss *Snapshots) startIfDue() {
 		s.Journal.obsoleteUpTo = to
 	}
 
-	ss.discountKeptLog()
 	ss.advanceLogRewrites()
 
 	// Replace a restored snapshot at once, so that the next start need not read it.
@@ -145,20 +144,8 @@ func (ss *Snapshots) startIfDue() {
 	}
 }
 
-// discountKeptLog leaves out of the log's growth whatever was appended while KeepLog was true. It
-// does not start from zero, because KeepLog is briefly true after every start of a suspect node,
-// and frequent restarts would then prevent all snapshots.
-func (ss *Snapshots) discountKeptLog() {
-	j := ss.storage.Journal
-	if ss.KeepLog {
-		appended := j.appendedBytes - ss.appendedBytes
-		j.bytesSinceSnapshot = max(0, j.bytesSinceSnapshot-appended)
-	}
-	ss.appendedBytes = j.appendedBytes
-}
-
-// ForgetGrowth makes the next snapshot wait as long as if one had just been written.
-func (ss *Snapshots) ForgetGrowth() {
+// forgetGrowth makes the next snapshot wait as long as if one had just been written.
+func (ss *Snapshots) forgetGrowth() {
 	ss.storage.Journal.bytesSinceSnapshot = 0
 	ss.scannedKeys = ss.storage.applyQueue.Summary.ScannedKeys
 }
@@ -244,8 +231,7 @@ func (ss *Snapshots) NoteConnections(connected paxos.NodeSet) {
 // instead of four, and startup would have twice as much log to read.
 func (ss *Snapshots) isDue() bool {
 	s := ss.storage
-	keepsLog := ss.KeepLog && !s.Space.Tight()
-	if ss.writing || keepsLog || s.loopTurn.Now < ss.pausedUntil {
+	if ss.writing || s.loopTurn.Now < ss.pausedUntil {
 		return false
 	}
 
@@ -261,9 +247,6 @@ func (ss *Snapshots) isDue() bool {
 		// Also write a snapshot if the last one is far larger than the current state, as after many
 		// deletions. It wastes space here and on any node that fetches it.
 		threshold := max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2)
-		if ss.Postpone {
-			return ss.growth()/2 >= threshold
-		}
 		hasShrunk := kept.Size >= 2*ss.expectedBytes+segment && ss.expectedBytes > 0 &&
 			!state.Shrinking
 		return ss.growth() >= threshold || hasShrunk
@@ -287,7 +270,7 @@ func (ss *Snapshots) isDue() bool {
 func (ss *Snapshots) freezeAndWrite() bool {
 	ss.writing = ss.storage.applyQueue.Freeze(ss.storage.Files.Inventory().Newest, ss.startWriteJob)
 	if ss.writing {
-		ss.ForgetGrowth()
+		ss.forgetGrowth()
 	}
 	return ss.writing
 }
@@ -295,6 +278,7 @@ func (ss *Snapshots) freezeAndWrite() bool {
 func (ss *Snapshots) startWriteJob(state *snapshot.State) {
 	ss.writing = true
 	ss.stateToWrite = state
+	ss.viewIsWrong = ss.StateIsWrong // the state may have been found wrong since the view was due
 	ss.startedAt = ss.storage.loopTurn.Now
 	ss.storage.loopTurn.Start(&ss.writeJob)
 }
@@ -314,7 +298,12 @@ func (ss *Snapshots) pruneIfLowOnSpace() {
 // writeFile runs in the background. It writes a snapshot, or only removes the older one.
 func (ss *Snapshots) writeFile() {
 	ss.err = nil
-	if ss.stateToWrite != nil {
+	switch {
+	case ss.stateToWrite == nil:
+	case ss.viewIsWrong:
+		ss.err = errors.New("this node's state is wrong")
+		ss.stateToWrite.Release(ss.err)
+	default:
 		ss.err = ss.storage.Files.Write(ss.stateToWrite, ss.nodeStopped)
 	}
 	if ss.stateToWrite == nil || (ss.err == nil && ss.storage.Space.Tight()) {

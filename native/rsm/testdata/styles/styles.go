@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +20,7 @@ import (
 // A style is a way of writing the store. By default, snapshots are complete, and results are nil.
 type style struct {
 	onDisk   bool
+	varies   bool // the results may change at a restart, so the state must be accepted
 	snapshot func(*state) io.WriterTo
 	restore  func(*state, io.Reader) error
 	result   func(*state) []byte
@@ -59,26 +58,24 @@ var styles = map[string]style{
 	"empty slice in gob": {snapshot: saveGob, restore: loadGob,
 		result: func(s *state) []byte { return must(json.Marshal(s.Order)) }},
 
-	"gob results": {result: func(s *state) []byte {
+	"gob results": {varies: true, result: func(s *state) []byte {
 		// The ID of a type depends on the types that the process has encoded before.
 		for n := range *start {
 			encodeGob(reflect.New(reflect.ArrayOf(n+1, reflect.TypeFor[int]())).Interface())
 		}
 		return encodeGob(struct{ Rows int }{len(s.Rows)}).Bytes()
 	}},
-	"protobuf maps": {result: func(s *state) []byte { return must(proto.Marshal(s.message())) }},
 	// These two libraries vary their white space from one build to the next.
-	"protojson": {result: func(s *state) []byte { return must(protojson.Marshal(s.message())) }},
-	"protobuf errors": {result: func(*state) []byte {
+	"protojson": {varies: true, result: func(s *state) []byte {
+		return must(protojson.Marshal(s.message()))
+	}},
+	"protobuf errors": {varies: true, result: func(*state) []byte {
 		return []byte(proto.Unmarshal([]byte{0xff}, new(structpb.Struct)).Error())
 	}},
-	"unsorted keys": {result: func(s *state) []byte {
-		return fmt.Append(nil, slices.Collect(maps.Keys(s.Rows)))
-	}},
-	"time zone": {result: func(*state) []byte {
+	"time zone": {varies: true, result: func(*state) []byte {
 		return fmt.Append(nil, time.Unix(0, 0).In(time.FixedZone("", *start*3600)))
 	}},
-	"reworded error": {result: func(*state) []byte {
+	"reworded error": {varies: true, result: func(*state) []byte {
 		return fmt.Append(nil, "the key is new, in wording ", *start)
 	}},
 }

@@ -3,7 +3,6 @@ package locks
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -25,9 +24,8 @@ func workload(r *rand.Rand) []byte {
 }
 
 func TestLockTableReplicasStayIdentical(t *testing.T) {
-	// With the whole state to compare, the simulation finds any field that the snapshot omits.
-	wholeState := func(table *Table) any { return maps.Clone(table.holders) }
-	rsmtest.Run(t, New, workload, wholeState)
+	// The simulation compares every field, and so finds one that the snapshot omits.
+	rsmtest.Run(t, New, workload)
 }
 
 func TestEqualTablesGiveEqualSnapshots(t *testing.T) {

@@ -1,0 +1,153 @@
+package peer
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+// CheckState returns an error if this node knows that its state is wrong. It is the only place that
+// decides this. Such a node keeps voting, but gives nothing from its state to clients or peers. Any
+// goroutine may call it.
+func (hc *HashChecker) CheckState() error {
+	switch {
+	case hc.restoreLostData():
+		return base.ErrRestoreLostData
+	case hc.Replay.differs.Load():
+		return base.ErrReplayChanged
+	case !hc.Diverged():
+		return nil
+	case hc.userMachine != nil:
+		return base.ErrOutvoted
+	}
+	return base.ErrAstray
+}
+
+// RollbackNeedsLog reports whether the state is wrong, and other code could compute the right one
+// from the stored snapshots and the log.
+func (hc *HashChecker) RollbackNeedsLog() bool {
+	return hc.userMachine != nil && hc.CheckState() != nil
+}
+
+// suspect reports whether this node contradicts what it had stored. It then keeps its hash to
+// itself, so that a faulty deploy to most nodes cannot outvote the others. It stores no verdict,
+// because that would outlast the rollback.
+func (hc *HashChecker) suspect() bool { return hc.restoreLostData() || hc.Replay.differs.Load() }
+
+func (hc *HashChecker) restoreLoss() *base.RestoreLoss {
+	if hc.userMachine == nil {
+		return nil
+	}
+	return hc.userMachine.RestoreLoss()
+}
+
+func (hc *HashChecker) restoreLostData() bool {
+	loss := hc.restoreLoss()
+	return loss != nil && loss.Refuses
+}
+
+// logRestoreLoss logs the details, which may quote the state and so belong in no error.
+func (hc *HashChecker) logRestoreLoss() {
+	switch loss := hc.restoreLoss(); {
+	case loss == nil:
+	case loss.Refuses:
+		hc.cfg.Logger.Error(health.RestoreLostData.New().String(), "detail", loss.Detail)
+	default:
+		hc.cfg.Logger.Warn(
+			"Restore has lost data of a snapshot of an earlier release: correct the machine, because such a loss from a newer snapshot takes the node out of service",
+			"detail", loss.Detail)
+	}
+}
+
+func (hc *HashChecker) suspicionCondition() health.Condition {
+	switch {
+	case hc.restoreLostData():
+		return health.RestoreLostData.New()
+	case hc.Replay.differs.Load():
+		return hc.Replay.condition()
+	}
+	return health.Condition{}
+}
+
+// OnPeerConditions takes the names of a peer's conditions. At version 0, a node of release 0.12
+// sends its hash even if its results differ after a restart, and only its conditions reveal that.
+func (hc *HashChecker) OnPeerConditions(from paxos.NodeID, names []string) {
+	hc.suspectPeers = hc.suspectPeers.Without(from)
+	if slices.Contains(names, string(health.ReplayDiffers)) {
+		hc.suspectPeers = hc.suspectPeers.With(from)
+		hc.forgetComparison(from)
+	}
+}
+
+// SoundPeers returns the voters that can serve in place of this node, while its state is wrong. Any
+// goroutine may call it.
+func (hc *HashChecker) SoundPeers() paxos.NodeSet { return paxos.NodeSet(hc.soundPeers.Load()) }
+
+// deferToSoundPeers finds those voters, and gives one of them the leadership.
+func (hc *HashChecker) deferToSoundPeers() {
+	var sound paxos.NodeSet
+	switch {
+	case hc.suspect():
+		sound = hc.peersThatSendHashes()
+	case hc.Diverged():
+		sound = cmp.Or(hc.agreeingMajority(), hc.verdict.Majority) & hc.differingPeers
+	}
+	sound &= hc.voters
+	hc.soundPeers.Store(uint32(sound))
+
+	if hc.replica.Role() != paxos.Leader {
+		return
+	}
+	for sound != 0 && hc.replica.Transfer(sound.Next(0)) != paxos.Taken {
+		sound = sound.Without(sound.Next(0))
+	}
+}
+
+// peersThatSendHashes returns the connected peers that have a state and are not suspect.
+func (hc *HashChecker) peersThatSendHashes() (out paxos.NodeSet) {
+	peers := hc.connected &^ hc.suspectPeers
+	for id := peers.Next(0); id != paxos.NoNode; id = peers.Next(id + 1) {
+		if hc.peerReports[id].Slot != 0 {
+			out = out.With(id)
+		}
+	}
+	return out
+}
+
+// Accepted records that the entry in a slot has given every node the same state.
+func (hc *HashChecker) Accepted(slot paxos.Slot) {
+	hc.forgetState(slot)
+	hc.outvotedPeers = 0
+	hc.Results.forgetUpTo(slot)
+	hc.Replay.forgetUpTo(slot)
+	hc.logRestoreLoss()
+
+	// A replay also passes the states that were accepted before the verdict.
+	switch v := &hc.verdict; {
+	case slot > v.Slot:
+		v.inForce.Store(false)
+		v.Result = nil
+		v.save()
+	case v.Result != nil:
+		hc.Results.doubt(v.Result.Slot)
+	}
+}
+
+// PeersThatCannotAcceptStates returns the connected peers that are not known to understand the
+// entries that accept a state.
+func (hc *HashChecker) PeersThatCannotAcceptStates() (out paxos.NodeSet) {
+	peers := hc.peers.Connected() &^ hc.peers.excludedPeers
+	if hc.replica.IsOpen() {
+		members := hc.replica.Era().Members
+		peers &^= members.Witnesses()
+	}
+	for id := peers.Next(0); id != paxos.NoNode; id = peers.Next(id + 1) {
+		if !hc.Results.peerComparisons[id].acceptsStates {
+			out = out.With(id)
+		}
+	}
+	return out
+}

@@ -1,0 +1,158 @@
+package rsm
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/peer"
+)
+
+// A node whose state is wrong passes its commands to a sound peer, and returns that peer's results.
+// The command is the body of a POST request, and the result or the error is that of the response.
+const (
+	forwardPath = "/command"
+	// groupHeader holds the ID of the group, because the address may now belong to another one.
+	groupHeader = "Synod-Group"
+	// outcomeHeader holds a key of forwardedOutcomes. A response without it comes from a node that
+	// has not tried the command, such as one of release 0.12.
+	outcomeHeader = "Synod-Outcome"
+)
+
+// forwardedOutcomes holds the outcomes that end a call. After any other, the next peer is tried.
+var forwardedOutcomes = []forwardedOutcome{
+	{"done", nil},
+	{"unknown", ErrUnknownOutcome},
+	{"busy", ErrBusy},
+	{"version", ErrVersion},
+}
+
+type forwardedOutcome struct {
+	name string
+	err  error
+}
+
+// errNotForwarded means that a command has had no effect at a peer.
+var errNotForwarded = errors.New("the peer has not taken the command")
+
+func newPeerTransport(cfg *base.Config) *http.Transport {
+	return &http.Transport{
+		DialContext:         (&net.Dialer{Timeout: cfg.LeaderWait()}).DialContext,
+		TLSClientConfig:     cfg.PeerTLS.Clone(),
+		TLSHandshakeTimeout: cfg.LeaderWait(),
+		MaxIdleConnsPerHost: 64,
+		IdleConnTimeout:     10 * time.Second, // the peer must not be the first to close
+	}
+}
+
+func (g *Group) groupID() string {
+	id := g.engine.Status().Cluster
+	return hex.EncodeToString(id[:])
+}
+
+// doAtSoundPeer executes a command through the first sound peer that takes it. If none does, it
+// returns refusal.
+func (g *Group) doAtSoundPeer(ctx context.Context, command []byte, refusal error) ([]byte, error) {
+	sound := g.engine.SoundPeers()
+	for _, m := range g.engine.Status().Members {
+		if !sound.Has(m.Node) || g.server == nil {
+			continue
+		}
+		if result, err := g.doAt(ctx, &m, command); err != errNotForwarded {
+			return result, err
+		}
+	}
+	return nil, refusal
+}
+
+func (g *Group) doAt(ctx context.Context, m *peer.Member, command []byte) ([]byte, error) {
+	// The peer gives up long before this, unless it hangs.
+	ctx, cancel := context.WithTimeout(ctx, 5*g.cfg.LeaderWait())
+	defer cancel()
+	defer context.AfterFunc(g.engine.Context(), cancel)()
+	var connected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
+
+	// The transport may still read the body after it has returned, so it needs a copy.
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, g.forwardURL(m),
+		bytes.NewReader(bytes.Clone(command)))
+	if err != nil {
+		return nil, errNotForwarded
+	}
+	request.Header.Set(groupHeader, g.groupID())
+	response, err := g.server.peerTransport.RoundTrip(request)
+	if err != nil && !connected.Load() {
+		return nil, errNotForwarded
+	}
+
+	var body []byte
+	if err == nil {
+		defer response.Body.Close()
+		body, err = io.ReadAll(response.Body)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: node %d has not answered: %w", ErrUnknownOutcome, m.Node, err)
+	}
+
+	name := response.Header.Get(outcomeHeader)
+	i := slices.IndexFunc(forwardedOutcomes, func(o forwardedOutcome) bool { return o.name == name })
+	switch {
+	case i >= 0 && forwardedOutcomes[i].err == nil:
+		return body, nil
+	case i >= 0:
+		return nil, classifiedError{fmt.Errorf("node %d: %s", m.Node, body), forwardedOutcomes[i].err}
+	case response.StatusCode/100 == 4:
+		return nil, errNotForwarded
+	}
+	// A proxy may have lost the answer.
+	return nil, fmt.Errorf("%w: node %d has answered %s", ErrUnknownOutcome, m.Node, response.Status)
+}
+
+func (g *Group) forwardURL(m *peer.Member) string {
+	peerRequiresTLS := len(m.ClientURLs) > 0 && strings.HasPrefix(m.ClientURLs[0], "https:")
+	if g.cfg.PeerTLS != nil && (!g.cfg.PlainPeers || peerRequiresTLS) {
+		return "https://" + m.PeerAddress + forwardPath
+	}
+	return "http://" + m.PeerAddress + forwardPath
+}
+
+// serveForwarded executes a peer's command. It never passes the command on again.
+func (g *Group) serveForwarded(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get(groupHeader) != g.groupID() {
+		http.Error(w, "this node belongs to another group", http.StatusConflict)
+		return
+	}
+	command, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(g.cfg.Limits.EntryBytes)))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+
+	result, err := g.doHere(r.Context(), command)
+	i := slices.IndexFunc(forwardedOutcomes, func(o forwardedOutcome) bool {
+		return errors.Is(err, o.err)
+	})
+	if i < 0 { // every other error means that the command has had no effect
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	if err != nil {
+		result = []byte(err.Error())
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set(outcomeHeader, forwardedOutcomes[i].name)
+	_, _ = w.Write(result) // it fails only if the peer has left
+}
