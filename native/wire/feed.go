@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -41,9 +40,8 @@ type FeedOptions struct {
 // overwritten, it is disconnected, with a reason that includes the number of missed events. A
 // subscriber therefore never sees a gap.
 type Feed struct {
-	opt                FeedOptions
-	droppedSubscribers atomic.Uint64
-	goroutines         sync.WaitGroup
+	opt        FeedOptions
+	goroutines sync.WaitGroup
 
 	mu           sync.Mutex
 	recentEvents [][]byte
@@ -100,9 +98,6 @@ func (f *Feed) Subscribers() int {
 	defer f.mu.Unlock()
 	return len(f.subscribers)
 }
-
-// Dropped returns how many subscribers were dropped since the start because they were too slow.
-func (f *Feed) Dropped() uint64 { return f.droppedSubscribers.Load() }
 
 // Close disconnects all subscribers and waits for their handlers to return.
 func (f *Feed) Close() {
@@ -175,7 +170,6 @@ func (f *Feed) serveSubscriber(s *subscriber) error {
 			var missed uint64
 			buf, missed = f.nextMessage(s, buf[:0])
 			if missed > 0 {
-				f.droppedSubscribers.Add(1)
 				reason := fmt.Sprintf("too slow: %d events were missed", missed)
 				s.conn.Close(CodeTryLater, reason)
 				return errors.New(reason)

@@ -84,7 +84,7 @@ func (f *Feed) overwroteUnreadEvents() bool {
 			return true
 		}
 	}
-	return f.Dropped() > 0
+	return len(f.subscribers) < 2 // the slow one has already been dropped
 }
 
 func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
@@ -106,7 +106,7 @@ func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 	output := closeReason(t, slow)
 	require.Equal(t, CodeTryLater, output.Code)
 	require.Contains(t, output.Reason, "too slow")
-	require.Equal(t, uint64(1), f.Dropped())
+	waitUntil(t, "drop", func() bool { return f.Subscribers() == 1 })
 	require.NoError(t, f.Publish([]byte("still here")))
 	require.Equal(t, []string{"still here"}, readLines(t, quick, 1))
 }
