@@ -311,7 +311,7 @@ func stopBackingUp(s *scraper) {
 func abandonAnUpgrade(s *scraper) {
 	s.interval = 4 * time.Minute
 	c := newAlertCluster(s.t)
-	c.programs[2] = buildReleased(s.t, "0.3")
+	c.programs[2] = previousRelease(s.t)
 	startScraped(s, c).lead(1)
 	s.expectAfter(23*time.Hour, "SynodBackupTooOld")
 	s.expectAfter(2*time.Hour, "SynodVersionsDiffer", "SynodBackupTooOld")

@@ -282,7 +282,7 @@ func (c *processCluster) freeTheStore() {
 
 func storeSmallRecords(s *scraper) {
 	c := newAlertCluster(s.t, "--quota-backend-bytes", "1MiB")
-	c.programs[2] = buildReleased(s.t, "0.4")
+	c.programs[2] = previousRelease(s.t)
 	startScraped(s, c)
 	require.NoError(s.t, register(c.client(1), 4700))
 	for n := 1; n <= clusterSize; n++ {

@@ -80,32 +80,24 @@ func TestStoreIsBackedUpWithTLSAndUsersAndWithoutAQuorum(t *testing.T) {
 	require.Len(t, files, 1)
 }
 
-// Earlier releases serve a snapshot without a leader, and know neither the flag nor the report.
 func TestNodeWithoutALeaderIsBackedUpOnlyWithAllowStale(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	check := func(t *testing.T, program string) {
-		c := newProcessCluster(t)
-		c.programs = [clusterSize]string{program, program, program}
-		c.startAll()
-		put(t, c.client(), "greeting", "hello")
-		backup := func(code int, file string, flags ...string) string {
-			return requireExit(t, code, append([]string{"backup", file, "--endpoint",
-				c.addrs[2].client}, flags...)...)
-		}
-		fresh, stale := filepath.Join(c.dir, "fresh"), filepath.Join(c.dir, "stale")
-		require.NotContains(t, backup(0, fresh), "synod:", "no warning")
-		requireBackupHolds(t, fresh, "hello")
-		c.kill(1)
-		c.kill(2)
-		require.Contains(t, backup(cli.ExitUnmet, stale), "--allow-stale")
-		backup(0, stale, "--allow-stale")
-		requireBackupHolds(t, stale, "hello")
+	c := newProcessCluster(t)
+	c.startAll()
+	put(t, c.client(), "greeting", "hello")
+	backup := func(code int, file string, flags ...string) string {
+		return requireExit(t, code, append([]string{"backup", file, "--endpoint",
+			c.addrs[2].client}, flags...)...)
 	}
-	t.Run("current", func(t *testing.T) { check(t, "") })
-	for _, r := range testenv.Releases(t, "0.2") {
-		t.Run(r.Version, func(t *testing.T) { check(t, buildReleased(t, r.Version)) })
-	}
+	fresh, stale := filepath.Join(c.dir, "fresh"), filepath.Join(c.dir, "stale")
+	require.NotContains(t, backup(0, fresh), "synod:", "no warning")
+	requireBackupHolds(t, fresh, "hello")
+	c.kill(1)
+	c.kill(2)
+	require.Contains(t, backup(cli.ExitUnmet, stale), "--allow-stale")
+	backup(0, stale, "--allow-stale")
+	requireBackupHolds(t, stale, "hello")
 }
 
 // The label that names the cluster must not disturb etcd.

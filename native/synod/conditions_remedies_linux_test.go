@@ -123,12 +123,13 @@ func (c *brokenCluster) rebuild(restore ...string) {
 	}
 }
 
-// This test follows "Replacing all machines" in docs/membership.md, starting from release 0.5.
+// This test follows "Replacing all machines" in docs/membership.md, starting from the previous
+// release.
 func TestCanStopGuardsTheReplacementOfAllMachines(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	c := &brokenCluster{processCluster: newProcessCluster(t, "--auto-replace", "5m")}
-	old := buildReleased(t, "0.5")
+	old := previousRelease(t)
 	c.programs = [clusterSize]string{old, old, old}
 	c.startHealthy()
 	canStop := func(code, node int, wait string) string {

@@ -23,7 +23,7 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	testenv.Soak(t)
 	t.Parallel()
 	r := newManualRunner(t, 1, 2, 3, operatorHost)
-	old, current := buildPackages(t, "0.3")
+	old, current := buildPackages(t)
 	r.bootDebian(1, 2, 3)
 	onAll := func(line string) {
 		for n := 1; n <= 3; n++ {
@@ -46,7 +46,7 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 		r.runCommand("backup", "synod member add 3")
 	}
 
-	// Deploy release 0.3 with the example in its settings file.
+	// Deploy the previous release with the example in its settings file.
 	r.runCommand("deploy", "synod init --cluster")
 	for n := 1; n <= 3; n++ {
 		r.runInNamespaces(n, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(n)))
@@ -54,11 +54,15 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 			fmt.Sprintf("mkdir /etc/synod; cp admin/{ca.crt,node-%d.*} /etc/synod", n))
 		r.move(operatorHost, n, "/etc/synod")
 	}
-	onAll(`dpkg -i 0.3.0.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
+	onAll(`dpkg -i 0.0.1.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
 		s/NODE=1/NODE=$N/; s/node-1/node-$N/
 		s/LISTEN=10.0.0.1/LISTEN=10.0.0.$N/' /etc/default/synod`)
-	onAll(r.find("install", "systemctl enable") + "; test -L /var/lib/synod")
+	onAll(r.find("install", "systemctl enable"))
 	r.inShell("until synod put greeting old; do sleep 0.1; done")
+
+	// Put the data where the package of release 0.3 kept it.
+	onAll(`systemctl stop synod; mkdir -p -m 700 /var/lib/private
+		mv /var/lib/synod /var/lib/private; ln -s private/synod /var/lib/synod`)
 
 	// Upgrade, downgrade, and upgrade again. A node without its data would not be healthy.
 	for _, file := range []string{current, old, current} {
@@ -134,24 +138,25 @@ func TestServiceWritesOnlyTheRecordInItsFolder(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	r := newManualRunner(t, 1, operatorHost)
-	old, current := buildPackages(t, "0.6")
+	old, current := buildPackages(t)
 	r.bootDebian(1)
 	r.runInNamespaces(1, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(1)))
 	run := func(line string) string {
 		return r.run(1, "export SYNOD_CONFIG=admin; systemctl reset-failed; "+line)
 	}
 	const check = "; systemctl restart synod; until " + getGreeting + " | grep hello; do :; done"
-	run("dpkg -i 99.0.0.deb; test ! -e /etc/synod; dpkg --purge synod; dpkg -i 0.6.0.deb")
+	run("dpkg -i 99.0.0.deb; test ! -e /etc/synod; dpkg --purge synod; dpkg -i 0.0.1.deb")
 	run(`synod init --cluster demo 10.0.0.1; synod serve --config node-1 &
 		until synod put greeting hello; do :; done; kill $!; wait`)
 	for _, prefix := range []string{"mv -T node-1", "echo SYNOD_CONFIG", "mkdir -p /var/lib"} {
 		run(r.find("install", prefix))
 	}
-	run("rmdir /etc/synod/state" + check)
+	run("rm -r /etc/synod/state" + check)
 
-	// The new program also runs in the old unit.
-	run("cp /usr/lib/systemd/system/synod.service /etc/systemd/system; dpkg -i 99.0.0.deb" + check)
-	run("until [ $(journalctl -u synod | grep -c 'cannot record') = 1 ]; do sleep 0.1; done")
+	// The program also runs in a unit of the operator's own, which may not write to the folder.
+	run("grep -v ^ReadWritePaths /usr/lib/systemd/system/synod.service " +
+		">/etc/systemd/system/synod.service; dpkg -i 99.0.0.deb" + check)
+	run("until [ $(journalctl -u synod | grep -c 'cannot record') = 2 ]; do sleep 0.1; done")
 	run("rm /etc/systemd/system/synod.service; systemctl daemon-reload" + check)
 	run(`grep /var/lib/synod /etc/synod/state/node-1.json
 		! nsenter -m -t $(systemctl show -P MainPID synod) touch /etc/synod/synod.yaml`)
@@ -164,14 +169,14 @@ func TestServiceWritesOnlyTheRecordInItsFolder(t *testing.T) {
 		"synod ctl user grant-role", "systemctl start synod-backup"} {
 		run(r.find("backup", prefix))
 	}
-	run("test -s /var/lib/synod-backup/*.db; dpkg --force-confold -i 0.6.0.deb" + check)
+	run("test -s /var/lib/synod-backup/*.db; dpkg --force-confold -i 0.0.1.deb" + check)
 }
 
 func TestOnlyANewInstallationCompactsAndReplacesDisks(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	r := newManualRunner(t, 1, operatorHost)
-	old, current := buildPackages(t, "0.4")
+	old, current := buildPackages(t)
 	r.bootDebian(1)
 	r.runInNamespaces(1, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(1)))
 	const (
@@ -180,11 +185,11 @@ func TestOnlyANewInstallationCompactsAndReplacesDisks(t *testing.T) {
 	)
 	for _, step := range []struct{ commands, settings string }{
 		{install, on},
-		{"dpkg -i 0.4.0.deb", on}, // a downgraded node still starts
+		{"dpkg -i 0.0.1.deb", on}, // a downgraded node still starts
 		{install, on},
 		{"dpkg --remove synod; " + install, on},
 		{"dpkg --purge synod; " + install, ""}, // the data is still there
-		{"dpkg --purge synod; rm -r /var/lib/synod; dpkg -i 0.4.0.deb", ""},
+		{"dpkg --purge synod; dpkg -i 0.0.1.deb", ""},
 		// Without any data, only dpkg knows that these are not new installations.
 		{"systemctl stop synod; rm -r /var/lib/synod; " + install, ""},
 		{"dpkg --remove synod; rm -r /var/lib/synod; " + install, ""},
@@ -205,9 +210,9 @@ func shell(t *testing.T, script string, args ...string) {
 	require.NoError(t, err, "%s", out)
 }
 
-// buildPackages builds the Debian packages of a release and of the current code, each from its
-// own packaging files, but with empty documentation.
-func buildPackages(t *testing.T, release string) (old, current string) {
+// buildPackages builds the Debian packages of the previous release and of the current code, each
+// from its own packaging files, but with empty documentation.
+func buildPackages(t *testing.T) (old, current string) {
 	dir := t.TempDir()
 	shell(t, `mkdir -p "$1"/{"$4",99.0.0}/bin/package/stage/{man/man1,completion}
 		git archive "$2" .ci/package | tar -xC "$1/$4"
@@ -222,9 +227,8 @@ func buildPackages(t *testing.T, release string) (old, current string) {
 			sed -i 's/compression: xz/compression: none/' nfpm.yaml
 			touch LICENSES man/man1/synod.1 completion/synod.{bash,zsh,fish}
 			ARCH=$(go env GOARCH) VERSION=$version "$1/nfpm" package --target "$1/$version.deb"
-		done`, dir, testenv.Releases(t, release)[0].Commit, buildReleased(t, release),
-		release+".0")
-	return filepath.Join(dir, release+".0.deb"), filepath.Join(dir, "99.0.0.deb")
+		done`, dir, testenv.Previous(t).Commit, previousRelease(t), "0.0.1")
+	return filepath.Join(dir, "0.0.1.deb"), filepath.Join(dir, "99.0.0.deb")
 }
 
 // bootScript runs systemd in the directory $1. Each container needs a control group of its own,

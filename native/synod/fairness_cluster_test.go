@@ -19,8 +19,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-var loadedRelease = flag.String("release", "",
-	"run the tests of heavy clients against this earlier release, such as 0.4")
+var loadsPreviousRelease = flag.Bool("previous", false,
+	"run the tests of heavy clients against the previous release")
 
 const (
 	atLeader, atFollower = "at the leader", "at a follower"
@@ -43,8 +43,8 @@ type loadedCluster struct {
 func newLoadedCluster(t *testing.T) *loadedCluster {
 	// At this cost a login takes about 1 ms, so the light clients' own logins are not a load.
 	c := &loadedCluster{processCluster: newProcessCluster(t, "--bcrypt-cost", "4")}
-	if *loadedRelease != "" {
-		old := buildReleased(t, *loadedRelease)
+	if *loadsPreviousRelease {
+		old := previousRelease(t)
 		c.programs = [clusterSize]string{old, old, old}
 	}
 	var peers []string

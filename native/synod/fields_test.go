@@ -26,9 +26,12 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// releasedFields lists the commands, flags and metrics of the releases, and their JSON fields with
-// their types.
-var releasedFields = testenv.List{Path: "testdata/%s/fields.txt", Since: "0.1"}
+// fieldsFile lists the commands, flags and metrics of a release, and its JSON fields with their
+// types.
+const fieldsFile = "fields.txt"
+
+// removedFields matches the lines of the previous release that the changelog lists as removed.
+var removedFields = regexp.MustCompile(`^(level |serve --initial-feature-level$)`)
 
 // searchScenario is a scenario whose result includes every kind of search outcome.
 const searchScenario = `title a search
@@ -266,12 +269,16 @@ func readWebSocketFrame(t *testing.T, in io.Reader) string {
 	return string(text)
 }
 
-func TestFlagsAndOutputFieldsOfEarlierReleasesStillExist(t *testing.T) {
+func TestFlagsAndOutputFieldsOfThePreviousReleaseStillExist(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	wanted, current := fieldSet{}, fieldSet{}
-	for line := range releasedFields.Lines(t) {
-		wanted[line] = true
+	for line := range strings.Lines(readDocument(t,
+		releasedFile(testenv.Previous(t).Commit, fieldsFile))) {
+		line = strings.TrimSpace(line)
+		if !removedFields.MatchString(line) {
+			wanted[line] = true
+		}
 	}
 	current.addFlags(rootCommand(), true)
 	current.addOfflineCommands(t)
@@ -288,5 +295,6 @@ func TestPinReleaseWritesItsFlagAndOutputFieldNames(t *testing.T) {
 	all.addFlags(rootCommand(), false)
 	all.addOfflineCommands(t)
 	all.addCluster(t, fieldSet{"/trace:.note string": true, "/version:.etcdserver string": true})
-	releasedFields.Pin(t, commit, slices.Collect(maps.Keys(all)))
+	lines := strings.Join(slices.Sorted(maps.Keys(all)), "\n") + "\n"
+	testenv.WriteFile(t, releasedFile(commit, fieldsFile), []byte(lines))
 }

@@ -166,13 +166,12 @@ func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 }
 
 // TestDocumentedUpgradeAndDowngradeWork follows the manual's steps to upgrade a cluster
-// from release 0.1, and then to downgrade it again.
+// from the previous release, and then to downgrade it again.
 func TestDocumentedUpgradeAndDowngradeWork(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	old := buildReleased(t, "0.1")
+	old := previousRelease(t)
 	r := newManualRunner(t, 1, 2, 3, operatorHost)
-	// Release 0.1 does not support TLS.
 	serve := func(n int) {
 		r.nodes[n] = r.start(n, fmt.Sprintf("synod serve --node %d --data-dir data --insecure "+
 			"--peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380 --client-listen %s:2379 "+

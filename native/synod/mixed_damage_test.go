@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,13 +29,13 @@ func (c *processCluster) zeroLogFrom(number int, text string) {
 // newest writes, while the only other node that has them is down.
 func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	t.Parallel()
-	old := buildReleased(t, "0.3")
+	old := previousRelease(t)
 	c := newProcessCluster(t, "--election", "400ms")
 	c.programs = [clusterSize]string{old, "", old}
 	c.startAll()
 	put(t, c.client(), "first", "v")
 
-	// Release 0.3 writes to the directory for a while, which leaves the summary out of date.
+	// Both releases write to the directory.
 	for i, program := range []string{old, ""} {
 		require.NoError(t, c.stop(2))
 		c.programs[1] = program
@@ -63,14 +62,6 @@ func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	require.Error(t, count(ctx), "neither running node has the last write")
 
 	require.NoError(t, c.stop(2))
-	for _, version := range []string{"0.1", "0.2", "0.3"} { // these cannot repair damage
-		program := buildReleased(t, version)
-		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-		out, _ := exec.CommandContext(ctx, program, c.arguments(2)...).CombinedOutput()
-		cancel()
-		require.Contains(t, string(out), "DISK", version)
-	}
-
 	c.start(2)
 	c.start(1)
 	retry(t, count)
@@ -87,10 +78,9 @@ func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	retry(t, count)
 }
 
-// The damaged node's heartbeats name its lost votes, which release 0.4 must ignore.
-func TestLostVotesAreResolvedBesideNodesOfAnEarlierRelease(t *testing.T) {
+func TestLostVotesAreResolvedBesideNodesOfThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	old := buildReleased(t, "0.4")
+	old := previousRelease(t)
 	c := newProcessCluster(t, "--election", "3s") // the leader must outlast its peers for a moment
 	c.programs = [clusterSize]string{old, old, ""}
 	c.startAll()

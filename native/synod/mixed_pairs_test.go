@@ -10,8 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // distantPeers is like relayedPeers, but its relays are slow enough for a leader to share its
@@ -27,18 +25,9 @@ func (c *processCluster) distantPeers(from int, muted *atomic.Int32) string {
 	return "--peers=" + strings.Join(peers, ",")
 }
 
-func TestLeaderOnAnOlderReleaseKeepsAWriteCommittedByAFollower(t *testing.T) {
+func TestLeaderOnThePreviousReleaseKeepsAWriteCommittedByAFollower(t *testing.T) {
 	t.Parallel()
-	// Release 0.3 does not support pairs, and later ones do.
-	for _, r := range testenv.Releases(t, "0.3") {
-		t.Run(r.Version, func(t *testing.T) {
-			t.Parallel()
-			rollBackAfterAFollowerCommits(t, buildReleased(t, r.Version))
-		})
-	}
-}
-
-func rollBackAfterAFollowerCommits(t *testing.T, old string) {
+	old := previousRelease(t)
 	c := newProcessCluster(t)
 	c.programs[2] = old
 	var muted atomic.Int32

@@ -13,8 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
-
-	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // strictLoad is a load of writes and reads that retries nothing, and fails the test on any error.
@@ -57,21 +55,11 @@ func (l *strictLoad) requireWritten(key []byte, revision int64) {
 }
 
 func TestUpgradeAndRollbackUnderLoadCauseNoClientError(t *testing.T) {
-	testenv.Slow(t)
-	releases := testenv.Releases(t, "0.3")
-	for i, r := range releases {
-		t.Run(r.Version, func(t *testing.T) {
-			if i < len(releases)-1 {
-				testenv.Soak(t)
-			}
-			switchProgramAndReturn(t, buildReleased(t, r.Version), "")
-		})
-	}
+	switchProgramAndReturn(t, previousRelease(t), "")
 }
 
 func TestRollbackAndUpgradeOfANewClusterUnderLoadCauseNoClientError(t *testing.T) {
-	releases := testenv.Releases(t, "0.5")
-	switchProgramAndReturn(t, "", buildReleased(t, releases[len(releases)-1].Version))
+	switchProgramAndReturn(t, "", previousRelease(t))
 }
 
 // holdLease keeps a key alive with a lease. The returned function checks that it still does.

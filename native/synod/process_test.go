@@ -163,16 +163,21 @@ func (c *processCluster) arguments(number int) []string {
 		"--election", "1s", "--segment-mib", "8"}, c.extraArgs...)
 }
 
+// commandOf returns a command that runs the program of a node.
+func (c *processCluster) commandOf(number int, args ...string) *exec.Cmd {
+	if c.programs[number-1] == "" {
+		return synod(context.Background(), args...)
+	}
+	cmd := exec.Command(c.programs[number-1], args...)
+	cmd.Env = cli.WithoutSettings(os.Environ())
+	return cmd
+}
+
 // start starts a node, and waits until it prints its addresses.
 func (c *processCluster) start(number int, more ...string) {
 	c.t.Helper()
 	p := &process{log: new(syncBuffer), exited: make(chan error, 1)}
-	args := append(c.arguments(number), more...)
-	p.cmd = synod(context.Background(), args...)
-	if c.programs[number-1] != "" {
-		p.cmd = exec.Command(c.programs[number-1], args...)
-		p.cmd.Env = cli.WithoutSettings(os.Environ())
-	}
+	p.cmd = c.commandOf(number, append(c.arguments(number), more...)...)
 	p.cmd.Stderr = p.log
 	out, err := p.cmd.StdoutPipe()
 	require.NoError(c.t, err)

@@ -20,7 +20,7 @@ func TestDocumentedUploadsToS3Work(t *testing.T) {
 	restic := testenv.Program(t, "../../bin/restic/bin/restic")
 	rclone := testenv.Program(t, "../../bin/restic/bin/rclone")
 	r := newManualRunner(t, 1, operatorHost)
-	_, current := buildPackages(t, "0.6")
+	_, current := buildPackages(t)
 	r.bootDebian(1)
 	r.runInNamespaces(1, `cp "$1" "$3/home/operator"; cp "$2" "$3/usr/local/bin"`,
 		current, restic, r.root(1))

@@ -30,9 +30,8 @@ type revertFixture struct {
 	flags []string // how `synod revert` connects
 }
 
-func newRevertFixture(t *testing.T, program string, extra ...string) *revertFixture {
+func newRevertFixture(t *testing.T, extra ...string) *revertFixture {
 	c := newProcessCluster(t, extra...)
-	c.programs = [clusterSize]string{program, program, program}
 	c.startAll()
 	var endpoints []string
 	for _, a := range c.addrs {
@@ -156,7 +155,7 @@ func (f *revertFixture) undo(output string) {
 func TestRevertUndoesAMistakeAndNothingElse(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f := newRevertFixture(t, "", "--max-txn-ops", "50")
+	f := newRevertFixture(t, "--max-txn-ops", "50")
 	ctx := t.Context()
 	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
 	f.fill(300)
@@ -216,7 +215,7 @@ func TestRevertUndoesAMistakeAndNothingElse(t *testing.T) {
 
 func TestRevertReadsABackupIfTheHistoryIsCompacted(t *testing.T) {
 	t.Parallel()
-	f := newRevertFixture(t, "")
+	f := newRevertFixture(t)
 	f.fill(200)
 	before, want := f.backUp(), f.contents()
 	mistake := f.deleteAll()
@@ -247,7 +246,7 @@ func TestRevertReadsABackupIfTheHistoryIsCompacted(t *testing.T) {
 func TestRevertRefusesTheBackupOfAClusterWithTheSameHistory(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f, twin := newRevertFixture(t, ""), newRevertFixture(t, "")
+	f, twin := newRevertFixture(t), newRevertFixture(t)
 	twin.fill(50)
 	f.fill(50)
 	want, mistake := f.contents(), f.deleteAll()
@@ -264,7 +263,7 @@ func TestRevertRefusesTheBackupOfAClusterWithTheSameHistory(t *testing.T) {
 
 func TestRevertThatWouldExceedTheQuotaWritesNothing(t *testing.T) {
 	t.Parallel()
-	f := newRevertFixture(t, "", "--quota-backend-bytes", "1500000")
+	f := newRevertFixture(t, "--quota-backend-bytes", "1500000")
 	for i := range 10 {
 		put(t, f.etcd, fmt.Sprint("/app/", i), strings.Repeat("x", 100_000))
 	}
@@ -294,7 +293,7 @@ func (f *revertFixture) compactAsAdvised(advice string) {
 func TestRefusedRevertFitsAfterTheAdvisedCompaction(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f := newRevertFixture(t, "", "--quota-backend-bytes", "1500000")
+	f := newRevertFixture(t, "--quota-backend-bytes", "1500000")
 	for i := range 14 {
 		put(t, f.etcd, fmt.Sprint("/app/", i%3), strings.Repeat("x", 100_000+i))
 	}
@@ -306,7 +305,7 @@ func TestRefusedRevertFitsAfterTheAdvisedCompaction(t *testing.T) {
 
 func TestRevertSurvivesAClosedPipe(t *testing.T) {
 	t.Parallel()
-	f, dir := newRevertFixture(t, ""), t.TempDir()
+	f, dir := newRevertFixture(t), t.TempDir()
 	f.fill(300)
 	want := f.contents()
 	reader, closed, err := os.Pipe()
@@ -379,19 +378,18 @@ func TestRevertRefusesInvalidFlags(t *testing.T) {
 func TestRevertOfManyKeysLosesNoOtherWrite(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	revertUnderLoad(t, "", 3000)
+	revertUnderLoad(t, 3000)
 }
 
 func TestRevertOf100000KeysLosesNoOtherWrite(t *testing.T) {
 	testenv.Soak(t)
-	t.Run("current", func(t *testing.T) { revertUnderLoad(t, "", 100_000) })
-	t.Run("0.4", func(t *testing.T) { revertUnderLoad(t, buildReleased(t, "0.4"), 100_000) })
+	revertUnderLoad(t, 100_000)
 }
 
 // revertUnderLoad reverts a deletion from the history, undoes that, and reverts it from a backup
 // while the node in use fails. Another client writes under the same prefix throughout.
-func revertUnderLoad(t *testing.T, program string, keys int) {
-	f := newRevertFixture(t, program)
+func revertUnderLoad(t *testing.T, keys int) {
+	f := newRevertFixture(t)
 	f.fill(keys)
 	backup, want := f.backUp(), f.contents()
 	mistake := f.deleteAll()
@@ -437,7 +435,7 @@ func revertUnderLoad(t *testing.T, program string, keys int) {
 func TestRevertWarnsOfWhatThePrefixMisses(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f := newRevertFixture(t, "")
+	f := newRevertFixture(t)
 	f.fill(3)
 	r, err := f.etcd.Delete(t.Context(), "/", clientv3.WithPrefix())
 	require.NoError(t, err)
@@ -457,7 +455,7 @@ func TestRevertWarnsOfWhatThePrefixMisses(t *testing.T) {
 func TestRevertReadsLongKeysFromABackup(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f := newRevertFixture(t, "")
+	f := newRevertFixture(t)
 	long := strings.Repeat("k", 40_000)
 	put(t, f.etcd, long, "outside")
 	put(t, f.etcd, "/app/"+long, "inside")

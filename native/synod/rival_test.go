@@ -260,33 +260,6 @@ func TestFoundersJoinARestoreOnAnAddedNode(t *testing.T) {
 	c.requireOneCluster("a")
 }
 
-func TestRivalOfRelease05IsNoticedButAnUpgradeStopsNothing(t *testing.T) {
-	old := buildReleased(t, "0.5")
-	t.Parallel()
-	c := newProcessCluster(t)
-	c.programs[1] = old
-	c.start(2, c.listOnly(2))
-	c.requireServes(2, true)
-	c.restoreSnapshotOn(1)
-	c.start(1)
-	c.awaitRivalReport(stoppedByRival, 1)
-
-	c.kill(1)
-	c.programs[0] = old
-	c.start(1)
-	c.requireServes(1, true)
-	for n := 1; n <= 2; n++ {
-		c.kill(n)
-		c.programs[n-1] = ""
-		c.start(n)
-		c.awaitRivalReport(metRival, n)
-		c.requireServes(n, true)
-		require.NoError(t, c.stop(n))
-		require.NoFileExists(t, filepath.Join(c.dataDir(n), "RIVAL"))
-		c.start(n)
-	}
-}
-
 func TestOnlyAPeerStopsANodeAndOnlyRootKeepsIt(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()

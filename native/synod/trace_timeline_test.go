@@ -56,9 +56,9 @@ func TestTraceOfTheDirectoriesIsWrittenAlthoughTheNodeReturnsAnError(t *testing.
 	require.NotEmpty(t, lines)
 }
 
-func TestEarlierReleaseReadsNewFlightFilesAndTraces(t *testing.T) {
+func TestPreviousReleaseReadsNewFlightFilesAndTraces(t *testing.T) {
 	t.Parallel()
-	old := buildReleased(t, "0.11")
+	old := previousRelease(t)
 	c := newProcessCluster(t)
 	c.start(1)
 	c.eventually("a recorded condition", func() bool {

@@ -35,9 +35,9 @@ func (c *witnessCluster) awaitMemberList(by int, text string) {
 	c.eventually(text, func() bool { return strings.Contains(c.member(by, "list"), text) })
 }
 
-// keepWriting keeps writing through both nodes until the test ends. The returned function checks
-// that a node accepts a write and has every write that was acknowledged.
-func (c *witnessCluster) keepWriting() (serves func(node int)) {
+// keepWritingAtTwoNodes writes through nodes 1 and 2 until the test ends. The returned function
+// checks that a node accepts a write and has every write that was acknowledged.
+func (c *processCluster) keepWritingAtTwoNodes() (serves func(node int)) {
 	var mu sync.Mutex
 	var acknowledged []string
 	var writers sync.WaitGroup
@@ -93,7 +93,7 @@ func TestOneNodeAndTheWitnessKeepServingWithoutDataLoss(t *testing.T) {
 	c.requireRefusal("already a witness", "add", "4", "--witness", c.url)
 	require.NotContains(t, c.nodes[0].log.String()+c.member(1, "list", "--json"), witnessSecret)
 
-	serves := c.keepWriting()
+	serves := c.keepWritingAtTwoNodes()
 	c.kill(1)
 	serves(2)
 	// The other node can now get these writes only from the witness's storage.
@@ -134,7 +134,7 @@ func soakWitnessCluster(t *testing.T) *witnessCluster {
 
 func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
 	c := soakWitnessCluster(t)
-	serves := c.keepWriting()
+	serves := c.keepWritingAtTwoNodes()
 	c.kill(2)
 	client := c.client(1)
 	var writers sync.WaitGroup
@@ -165,7 +165,7 @@ func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
 func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 	c := soakWitnessCluster(t)
 	c.requireRefusal("never leads", "lead", "3")
-	serves := c.keepWriting()
+	serves := c.keepWritingAtTwoNodes()
 	c.kill(2)
 	serves(1)
 	c.kill(1)
@@ -205,7 +205,7 @@ func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 
 func TestTwoNodeClusterStaysAvailableWhicheverLinkIsCut(t *testing.T) {
 	c := soakWitnessCluster(t)
-	serves := c.keepWriting()
+	serves := c.keepWritingAtTwoNodes()
 	takesWrites := func(node int) bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
@@ -263,7 +263,12 @@ func TestIdleWitnessHibernatesWithoutDisconnectingAndWakesWhenNeeded(t *testing.
 type nativeWitnessCluster struct{ *tlsCluster }
 
 func newNativeWitnessCluster(t *testing.T) nativeWitnessCluster {
+	return newWitnessClusterOfProgram(t, "")
+}
+
+func newWitnessClusterOfProgram(t *testing.T, program string) nativeWitnessCluster {
 	c := nativeWitnessCluster{newTLSCluster(t)}
+	c.programs = [clusterSize]string{program, program, program}
 	require.NoError(t, os.WriteFile(c.file("secret"), []byte(witnessSecret), 0o600))
 	c.startWitness()
 	c.startNode(1)
@@ -281,7 +286,7 @@ func newNativeWitnessCluster(t *testing.T) nativeWitnessCluster {
 
 func (c nativeWitnessCluster) startWitness() {
 	p := &process{log: new(syncBuffer), exited: make(chan error, 1)}
-	p.cmd = synod(context.Background(), "witness", "--data-dir", c.dataDir(3),
+	p.cmd = c.commandOf(3, "witness", "--data-dir", c.dataDir(3),
 		"--listen", c.addrs[2].peer, "--witness-secret-file", c.file("secret"),
 		"--cert-file", c.file("node-3.crt"), "--key-file", c.file("node-3.key"))
 	p.cmd.Stderr = p.log
@@ -331,4 +336,26 @@ func TestWitnessProcessServesOverTLSAndItsOutageIsReported(t *testing.T) {
 		return strings.Contains(c.httpGet(2, "/healthz"), "may be on this disk alone") &&
 			!strings.Contains(c.httpGet(2, "/metrics"), "\nsynod_single_copy_slots 0\n")
 	})
+}
+
+func TestClusterWithAWitnessLosesNothingInAnUpgradeAndARollback(t *testing.T) {
+	t.Parallel()
+	old := previousRelease(t)
+	c := newWitnessClusterOfProgram(t, old)
+	serves := c.keepWritingAtTwoNodes()
+	for _, program := range []string{"", old} {
+		// Each node needs the witness while the other is down, whichever release the witness runs.
+		for _, n := range []int{1, 3, 2} {
+			require.NoError(t, c.stop(n))
+			c.programs[n-1] = program
+			if n == 3 {
+				serves(1)
+				c.startWitness()
+				continue
+			}
+			serves(3 - n)
+			c.startNode(n)
+			serves(n)
+		}
+	}
 }
