@@ -49,6 +49,7 @@ type eventLoop struct {
 	repeats      peer.RepeatFilter
 	quorumPairs  *peer.Pairs
 	leaderPolicy *placement.Policy
+	linkJitter   [paxos.MaxNodes]placement.JitterMeter
 
 	catchUp        *catchUpBuffer
 	baseLevelRise  baseLevelRise

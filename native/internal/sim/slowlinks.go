@@ -75,6 +75,8 @@ func slowLinksRegressionScripts() (all []Regression) {
 	add("slowness-follows-leader", 3, slowEveryLeader)
 	add("busy-leader-slows", 3, slowBusyLeader)
 	add("import-fills-links", 3, slowLeaderByImport)
+	add("leader-loses-packets", 3, loseLeadersPackets)
+	add("long-links-with-jitter", 3, jitterOnLongLinks)
 	add("all-links-slow", 3, slowAllLinks)
 	add("slow-leader-with-witness", 2, slowLeaderWithWitness)
 	add("slow-leader-with-wrong-peer", 3, slowLeaderWithWrongPeer)
@@ -250,6 +252,38 @@ func slowAllLinks(s *scriptRunner) {
 			s.slowLinks(id, ^paxos.NodeSet(0), peak, delayGrowthTime, lasts)
 		}
 		s.requireSameLeader(lasts + 3*time.Second)
+	}
+}
+
+// loseLeadersPackets lets the leader's links lose a fifth of their packets, which TCP repeats. Most
+// round trips stay short, and none reaches half of the election timeout.
+func loseLeadersPackets(s *scriptRunner) {
+	s.keepProbing(1, 2, 3)
+	retransmission := func() time.Duration {
+		return Pick(s.Random, 200*time.Millisecond, 0, 0, 0, 0) + s.Between(0, time.Millisecond)
+	}
+	for _, id := range [...]paxos.NodeID{2, 3} {
+		s.links[1][id].jitter = retransmission
+		s.links[id][1].jitter = retransmission
+	}
+	s.runUntil(time.Minute, func() bool { return s.leader() != nil && s.leader().ID() != 1 })
+	s.requireFastLeader(2, 3)
+	s.requireSameLeader(scriptStepTimeout)
+}
+
+// jitterOnLongLinks gives all links a round trip of 80 ms, and then a delay of 80 ms each way. Each
+// packet's delay has a standard deviation of 40 ms. The leader must stay for ten minutes of each.
+func jitterOnLongLinks(s *scriptRunner) {
+	const deviation = 40 * time.Millisecond
+	for _, mean := range []time.Duration{40 * time.Millisecond, 80 * time.Millisecond} {
+		for from := range s.links {
+			for to := range s.links[from] {
+				s.links[from][to].jitter = func() time.Duration {
+					return max(mean+time.Duration(s.Random.NormFloat64()*float64(deviation)), 0)
+				}
+			}
+		}
+		s.requireSameLeader(10 * time.Minute)
 	}
 }
 

@@ -22,11 +22,13 @@
 //   - It has left committed commands unapplied for 3 s, and another voter is faster.
 //   - It has lacked good links to a quorum for 5 s, while another voter has had them.
 //
-// A link is good if both of its ends measure a round trip of at most half an election timeout. The
-// 5 s grow in proportion to an election timeout of over a second. A witness does not count, so a
-// cluster that has one never moves its leader for this reason. The successor is a healthy voter if
-// there is one, and never one that is known to have a wrong state or a full or failing disk.
-// After health, the highest priority decides, and then the longest log.
+// A link is good if both of its ends measure a round trip of at most half an election timeout, and
+// at most one of their last eight pings has stalled. A ping stalls if it takes 125 ms more than
+// twice the third quickest, and an earlier one did not. The 5 s and the 125 ms grow in proportion
+// to an election timeout of over a second. A witness does not count, so a cluster that has one
+// never moves its leader for this reason. The successor is a healthy voter if there is one, and
+// never one that is known to have a wrong state or a full or failing disk. After health, the
+// highest priority decides, and then the longest log.
 //
 // A leader may fill its links itself, as its successor would. It therefore waits 24 times as long
 // while it sends over 64 KiB a second, and over twice as much as when its links were last clear.
