@@ -3,7 +3,6 @@
 package repository_test
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -141,26 +140,48 @@ func requireWranglerDevNoticesPackages(project terminal, wrangler string) {
 	require.NotRegexp(t, `ignores changes to "(internal|machine|handler|worker|admin|third)`, output)
 }
 
-// Release 0.11 is the only one whose projects take Synod from a clone.
-func TestWorkerProjectOfRelease011KeepsBuildingAndIsUpgraded(t *testing.T) {
+func TestWorkerProjectOfThePreviousReleaseIsUpgradedAndRolledBack(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	top := terminal{t: t, dir: filepath.Dir(freshClone(t)), port: testenv.FreePort(t)}
-	archive := filepath.Join(top.dir, "released.tar")
-	commit := testenv.Releases(t, "0.11")[0].Commit
+	archive := filepath.Join(top.dir, "previous.tar")
+	commit := testenv.Previous(t).Commit
 	output, err := exec.Command("git", "-C", repoRoot, "archive", "-o", archive, commit).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	require.NoError(t, os.Rename(top.in("synod").dir, top.in("current").dir))
 
-	top.run("mkdir synod && tar -xf released.tar -C synod")
-	top.in("synod").run("make worker-project DIR=../service")
+	top.run("mkdir previous && tar -xf previous.tar -C previous")
+	top.in("previous").run("make worker-project DIR=../service")
 	project := top.in("service")
 	project.run(commitAll)
 	require.Equal(t, lockIsHeld, project.ask(takeLock))
 
-	t.Log("The clone is updated under the project.")
-	top.run("rm -rf synod && mv current synod")
-	require.Equal(t, lockIsHeld, project.ask(readLock))
+	t.Log("Its own code works with today's Synod, and keeps its locks.")
+	top.in("synod").run("make worker-upgrade DIR=../service")
+	project.requireUpgradeKeptUserFiles()
+	project.run("RSMTEST_SEEDS=1 go test ./internal/...")
+	const secondLock = "held by bob with token 2\n"
+	require.Equal(t, lockIsHeld+secondLock,
+		project.ask(readLock+" && curl -s -X POST 127.0.0.1:8787/lock/door/bob"))
+
+	t.Log("A rollback keeps them too.")
+	project.run("git reset -q --hard && git clean -qfd third_party")
+	require.Equal(t, lockIsHeld+secondLock,
+		project.ask(readLock+" && curl -s 127.0.0.1:8787/lock/door"))
+}
+
+// Release 0.11 is the only one whose projects take Synod from a clone. The archive holds what its
+// `make worker-project` wrote, with the clone at ../synod.
+func TestWorkerProjectOfRelease011KeepsBuildingAndIsUpgraded(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	top := terminal{t: t, dir: filepath.Dir(freshClone(t)), port: testenv.FreePort(t)}
+	project := top.in("service")
+	top.run("mkdir service")
+	testenv.Unpack(t, "testdata/126fdb9f-worker-project.tar.gz", project.dir)
+	project.run(commitAll)
+
+	t.Log("It builds with today's clone.")
+	require.Equal(t, lockIsHeld, project.ask(takeLock))
 
 	t.Log("After an upgrade, the project no longer needs the clone.")
 	top.in("synod").run("make worker-upgrade DIR=../service")

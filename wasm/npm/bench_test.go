@@ -37,16 +37,19 @@ type contenders []*durableHost
 
 func newContenders(b *testing.B) (all contenders) {
 	dir := newProject(b)
-	installReleased(b, dir, "0.3")
-	for _, c := range []struct{ from, version string }{{"synod-0.3", "undefined"},
-		{packageName + "/replicated", "undefined"}, {packageName + "/replicated", "1"}} {
+	installPrevious(b, dir)
+	for _, c := range []struct{ from, version string }{
+		{previousName + "/replicated", "1"},
+		{packageName + "/replicated", "undefined"},
+		{packageName + "/replicated", "1"},
+	} {
 		require.NoError(b, runEsbuild(api.BuildOptions{Outdir: dir, External: []string{c.from},
 			EntryPoints: []string{"tests/measure-durable.ts"},
 			Alias:       map[string]string{packageName: c.from},
 			Define:      map[string]string{"VERSION": c.version}}))
 		all = append(all, newDurableHost(b, filepath.Join(dir, "measure-durable.js"), "OBJECTS"))
 	}
-	fmt.Printf("%-52s%12s%12s%12s\n", "", "0.3", "no version", "version 1")
+	fmt.Printf("%-52s%12s%12s%12s\n", "", testenv.Previous(b).Version, "no version", "version 1")
 	return all
 }
 
@@ -201,7 +204,6 @@ func BenchmarkReplicatedMemory(b *testing.B) {
 	all.printRow("MB to upload", func(d *durableHost) float64 {
 		return float64(len(upload(d))) / 1e6
 	})
-	// Package 0.3 frees a replica's memory some time after workerd has evicted its object.
 	for wave := range 3 {
 		all.printRow(fmt.Sprintf("MB of memory, 60 active and %d sleeping replicas", 60*wave),
 			func(d *durableHost) float64 {
@@ -215,10 +217,11 @@ func BenchmarkReplicatedMemory(b *testing.B) {
 // BenchmarkWebAssemblySlowdown compares the CPU time of core/paxos in WebAssembly and in native
 // code.
 func BenchmarkWebAssemblySlowdown(b *testing.B) {
-	released, err := releasedSource(testenv.Releases(b, "0.3")[0].Commit)
-	require.NoError(b, err)
 	dir := newProject(b)
-	for _, source := range []struct{ name, dir string }{{"0.3", released}, {"now", root}} {
+	for _, source := range []struct{ name, dir string }{
+		{testenv.Previous(b).Version, previousSource(b)},
+		{"now", root},
+	} {
 		compile := []string{"go", "test", "-c", "-trimpath", "./core/paxos", "-o"}
 		forWasm := append([]string{"GOOS=wasip1", "GOARCH=wasm"}, compile...)
 		run(b, source.dir, "env", append(compile, dir+"/native")...)

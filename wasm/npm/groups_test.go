@@ -9,8 +9,6 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // This runs the files of tests/replicated in one process, whose argument is the folder testdata.
@@ -25,7 +23,7 @@ func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 
 	var imports strings.Builder
 	for _, file := range files {
-		// That file needs the packages of earlier releases, so the next test runs it.
+		// That file needs the package of the previous release, so the next test runs it.
 		if filepath.Base(file) != "mixed.ts" {
 			fmt.Fprintf(&imports, "import %q;\n", "./"+file)
 		}
@@ -38,27 +36,23 @@ func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 	run(t, dir, "node", "groups.js", filepath.Join(here, "testdata"))
 }
 
-func TestReplicasInteroperateWithThoseOfEarlierReleases(t *testing.T) {
+func TestGroupIsUpgradedFromThePreviousReleaseAndRolledBack(t *testing.T) {
 	t.Parallel()
-	testenv.Soak(t)
 	dir := newProject(t)
-	var versions []string
-	for _, r := range testenv.Releases(t, "0.3") {
-		installReleased(t, dir, r.Version)
-		versions = append(versions, r.Version)
-	}
+	installPrevious(t, dir)
 	bundleScript(t, dir, "replicated/mixed", packageName)
-	run(t, dir, "node", append([]string{"mixed.js"}, versions...)...)
+	run(t, dir, "node", "mixed.js")
 }
 
-func TestTutorialWorksAsWritten(t *testing.T) {
-	t.Parallel()
-	dir, manual := newProject(t), string(testenv.ReadFile(t, "REPLICATED-tutorial.md"))
+func TestTutorialWorksAsWritten(t *testing.T) { eachManual(t, runTutorial) }
+
+func runTutorial(t *testing.T, m manual) {
+	dir, tutorial := newProject(t), m.page(t, "REPLICATED-tutorial.md")
 	files := map[string]string{}
 	blocks := regexp.MustCompile("(?s)```js\n// (\\S+)\n(.*?)```")
-	for _, m := range blocks.FindAllStringSubmatch(manual, -1) {
-		files[m[1]] = m[2]
-		write(t, dir, m[1], m[2])
+	for _, match := range blocks.FindAllStringSubmatch(tutorial, -1) {
+		files[match[1]] = match[2]
+		write(t, dir, match[1], match[2])
 	}
 	if soak {
 		run(t, dir, "node", "test.js")
@@ -68,7 +62,7 @@ func TestTutorialWorksAsWritten(t *testing.T) {
 	entry := filepath.Join(dir, "entry.js")
 	d := newDurableHost(t, entry, "SEATS")
 	steps := regexp.MustCompile("export the class from `(.*)`|localhost:8787(\\S+)\n(.*)").
-		FindAllStringSubmatch(manual, -1)
+		FindAllStringSubmatch(tutorial, -1)
 	require.Len(t, steps, 14)
 	for _, step := range steps {
 		if class := step[1]; class != "" {

@@ -37,7 +37,7 @@ func TestNpmTarballFitsItsSizeLimitAndRunsInNodeJS(t *testing.T) {
 	notice, err := os.ReadFile(filepath.Join(dir, installedDir, "NOTICE"))
 	require.NoError(t, err)
 	require.Regexp(t, "(?s)The Go Authors.*Josh Baker", string(notice))
-	requireSuiteAndExamples(t, dir, "node")
+	requireSuiteIn(t, dir, "node")
 }
 
 func TestPackageWorksInDeno(t *testing.T) {
@@ -47,22 +47,18 @@ func TestPackageWorksInDeno(t *testing.T) {
 	t.Setenv("DENO_NO_UPDATE_CHECK", "1")
 	t.Setenv("DENO_DIR", t.TempDir())
 	t.Setenv("NO_COLOR", "1")
-	requireSuiteAndExamples(t, newProject(t), testenv.Program(t, found[0]), "run", "--allow-read")
+	dir, deno := newProject(t), testenv.Program(t, found[0])
+	requireSuiteIn(t, dir, deno, "run", "--allow-read")
+	todaysManual.requireExamples(t, dir, deno, "run", "--allow-read")
 }
 
-// requireSuiteAndExamples runs the test suite in a runtime. It also runs each example in the
-// manuals, and compares its output with the text block that follows it.
-func requireSuiteAndExamples(t *testing.T, dir, runtime string, args ...string) {
+// requireSuiteIn runs the test suite in a runtime that takes a script as its last argument.
+func requireSuiteIn(t *testing.T, dir, runtime string, args ...string) {
 	bundleScript(t, dir, "process", packageName)
 	requireSuite(t, func(task string) string {
 		write(t, dir, "task.json", task)
 		return run(t, dir, runtime, append(args, "process.js")...)
 	})
-	prints := examples(t, "text")
-	for i, example := range examples(t, "js") {
-		write(t, dir, "example.mjs", example)
-		require.Equal(t, prints[i], run(t, dir, runtime, append(args, "example.mjs")...))
-	}
 }
 
 func TestTypeScriptDeclarationsAcceptTheTestSuiteAndCLIOutput(t *testing.T) {
@@ -87,10 +83,6 @@ func TestPackageWorksInWorkerd(t *testing.T) {
 	dir := newProject(t)
 	bundleScript(t, dir, "worker", packageName)
 	requireSuite(t, serveWorker(t, dir, "worker.js"))
-	write(t, dir, "example.js", examples(t, "js worker")[0])
-	post := serveWorker(t, dir, "example.js")
-	require.Contains(t, post("protocol none"), `{"errors":[{"line":1,"col":10,`)
-	require.Contains(t, post("K-15"), `"passed":true,"link":"#s=1.`)
 }
 
 // Cloudflare's Vitest plugin runs tests in workerd, with Node's modules.
@@ -146,7 +138,7 @@ func TestPackageAndItsCustomHTMLElementWorkInABrowser(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)
 	bundleScript(t, dir, "page", "/"+installedDir+"/synod.js")
-	tab := openInChromium(t, dir, examples(t, "html")[0])
+	tab := openInChromium(t, dir, todaysManual.examples(t, "html")[0])
 	requireSuite(t, func(task string) string {
 		write(t, dir, "task.json", task)
 		output, err := chromedp.Run(tab, chromedp.Evaluate[string](

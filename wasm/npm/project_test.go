@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -85,23 +84,8 @@ func bundleScript(t testing.TB, dir, name, from string) {
 func bundleTests(t testing.TB, from string, options api.BuildOptions) {
 	t.Helper()
 	options.Alias = map[string]string{packageName: from}
-	options.External = []string{from, "node:*", "synod-0.3"}
+	options.External = []string{from, "node:*", previousName}
 	require.NoError(t, runEsbuild(options))
-}
-
-// examples returns the code blocks of one kind from the package's manuals.
-func examples(t testing.TB, kind string) (blocks []string) {
-	t.Helper()
-	fenced := regexp.MustCompile("(?s)```" + kind + "\n(.*?)\n```")
-	for _, name := range []string{"README.md", "../docs/replica.md"} {
-		manual, err := os.ReadFile(name)
-		require.NoError(t, err)
-		for _, m := range fenced.FindAllSubmatch(manual, -1) {
-			blocks = append(blocks, string(m[1]))
-		}
-	}
-	require.NotEmpty(t, blocks)
-	return blocks
 }
 
 // suiteTask mirrors the interface Task in tests/suite.ts.

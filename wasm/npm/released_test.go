@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -11,59 +10,6 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 )
-
-// releasedNames lists the public names of the released packages.
-var releasedNames = testenv.List{Path: "testdata/released-%s.txt", Since: "0.2"}
-
-var (
-	declarationPattern = regexp.MustCompile(`^(?:export (?:abstract )?\w+|declare class) (\w+)`)
-	memberPattern      = regexp.MustCompile(
-		`^  (?:(?:abstract|readonly|static|get) )*(\w+)\??[:(<]`)
-	entryPointPattern  = regexp.MustCompile(`"(\.[^"]*)":`)
-	elementNamePattern = regexp.MustCompile(`const NAME = "(.*)"`)
-	attributesPattern  = regexp.MustCompile(`observedAttributes = \["(.*)"\]`)
-	elementPartPattern = regexp.MustCompile(`part\("\w+", "(\w+)"`)
-)
-
-// publicNames returns the package's declarations and their members, its entry points, and the
-// attributes and parts of its element.
-func publicNames(t *testing.T) (names []string) {
-	read := func(name string) string { return string(testenv.ReadFile(t, name)) }
-	owner := ""
-	for line := range strings.Lines(read("synod.d.ts") + read("replica.d.ts") +
-		read("group.d.ts") + read("replicated.d.ts") + read("testing.d.ts") + read("go.d.ts")) {
-		if m := declarationPattern.FindStringSubmatch(line); m != nil {
-			owner = m[1]
-			names = append(names, owner)
-		} else if m := memberPattern.FindStringSubmatch(line); m != nil {
-			names = append(names, owner+"."+m[1])
-		}
-	}
-	add := func(kind string, pattern *regexp.Regexp, file string) {
-		for _, m := range pattern.FindAllStringSubmatch(read(file), -1) {
-			for name := range strings.SplitSeq(m[1], `", "`) {
-				names = append(names, kind+" "+name)
-			}
-		}
-	}
-	add("entry", entryPointPattern, "package.json")
-	add("element", elementNamePattern, "src/element.ts")
-	add("attribute", attributesPattern, "src/element.ts")
-	add("part", elementPartPattern, "src/element.ts")
-	return names
-}
-
-func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
-	missing := releasedNames.Lines(t)
-	for _, name := range publicNames(t) {
-		delete(missing, name)
-	}
-	require.Empty(t, missing)
-}
-
-func TestPinReleaseWritesExportedNameList(t *testing.T) {
-	releasedNames.Pin(t, testenv.Pinning(t), publicNames(t))
-}
 
 // releasedStorage holds the SQLite databases of a released group of three Replicated objects, which
 // executed releasedCommands commands. The first ones are in a snapshot, and the rest in the log.

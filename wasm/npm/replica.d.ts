@@ -123,7 +123,6 @@ export interface Status {
   /**
    * The newest configuration that is known to stay in effect even if all nodes lose power, as of
    * the last `drain`. Once it equals `era`, you may switch off the nodes that are not in `voters`.
-   * Do not rely on it while any voter runs package 0.3.
    */
   settled: number;
   voters: Disks;

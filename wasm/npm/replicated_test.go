@@ -141,17 +141,16 @@ func (d *durableHost) awaitIdle() (u usage) {
 	return u
 }
 
-func TestLockServiceInTheManualWorks(t *testing.T) {
-	t.Parallel()
-	manual, err := os.ReadFile("REPLICATED.md")
-	require.NoError(t, err)
-	code := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]
-	require.LessOrEqual(t, strings.Count(string(code), "\n"), 29)
+func TestLockServiceInTheManualWorks(t *testing.T) { eachManual(t, runLockService) }
+
+func runLockService(t *testing.T, m manual) {
+	code := m.blocks(t, "js", "REPLICATED.md")[0]
+	require.LessOrEqual(t, strings.Count(code, "\n"), 29)
 	dir := newProject(t)
-	write(t, dir, "worker.js", string(code))
+	write(t, dir, "worker.js", code)
 	d := newDurableHost(t, filepath.Join(dir, "worker.js"), "LOCKS")
 	steps := regexp.MustCompile(`curl (-X POST )?localhost:8787(\S+)\n(.*)`).
-		FindAllStringSubmatch(string(manual), -1)
+		FindAllStringSubmatch(m.page(t, "REPLICATED.md"), -1)
 	require.Len(t, steps, 3)
 	for _, step := range steps {
 		method := "GET"

@@ -20,9 +20,9 @@ import type { Replicated } from "./synod.js";
  * - After the faults, `status()` reports no problems, and any two objects can answer.
  * - An idle group without timers lets its objects be evicted.
  *
- * A new initializer of a saved field causes only a warning, because it affects only the groups of
- * earlier packages. The kit wraps commands and the state, so a path in an error has an extra
- * `.value`.
+ * A new initializer of a saved field causes only a warning, because it affects only groups that have
+ * not stored their initial state. The kit wraps commands and the state, so a path in an error has
+ * an extra `.value`.
  */
 export function simulate<A extends Replicated, B extends Replicated = A>(
   options: SimulationOptions<A, B>,

@@ -1,4 +1,4 @@
-// The Go tests install package 0.3 under this name. It has a subset of today's types.
-declare module "synod-0.3" {
+// The Go tests install the package of the previous release under this name.
+declare module "synod-previous" {
   export * from "@synodlab/synod";
 }

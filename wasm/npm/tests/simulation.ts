@@ -1,8 +1,8 @@
 // Simulates the driver of Replicated, with upgrades of the package and with an operator at work.
 //
 // The unmodified package runs in Node, in virtual time, on the model in src/testing/platform.ts.
-// The faults and checks are those of the test kit. This simulation adds upgrades from packages 0.3
-// onward, which are built from the git history, and interrupted calls to move, recover, import and
+// The faults and checks are those of the test kit. This simulation adds upgrades from the previous
+// release, which is built from the git history, and interrupted calls to move, recover, import and
 // destroy. It also calls move and recover while replicas are alive but unreachable, and recover
 // during an unfinished move. kit.ts shows that the checks catch a vote that leaves before it is
 // durable.
@@ -15,7 +15,7 @@ import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 import { group, Replicated } from "@synodlab/synod";
 import type { Workload } from "@synodlab/synod/testing";
-import * as released from "synod-0.3";
+import * as released from "synod-previous";
 import { preload } from "../src/testing/platform";
 import { emptyReport, runTrial, SimulationError, Trial } from "../src/testing/trial";
 import { OperatedTrial } from "./operator";
@@ -55,16 +55,11 @@ function counter(Base: typeof Replicated, own = 0, { hasVersionOf = false } = {}
   return { class: Counter, command: (random) => random.pick(known), query: () => null };
 }
 
-/** A run that starts with package 0.3, whose clients stay in use until the end. */
+/** A run that starts with the previous package, whose clients stay in use until the end. */
 class UpgradeTrial extends Trial {
   override run(): Promise<void> {
     this.callers.client = (...args) => this.random.pick([group, released.group])(...args);
     return super.run();
-  }
-
-  protected override async checkRecovery(deployed: Workload): Promise<void> {
-    // Package 0.3 has no status.
-    await (deployed === this.plan.next ? super.checkRecovery(deployed) : this.callers.probe());
   }
 }
 
@@ -74,14 +69,9 @@ const { values: flags } = parseArgs({
     runs: { type: "string", default: "6" },
     seconds: { type: "string" },
     steps: { type: "boolean" },
-    previous: { type: "string", multiple: true, default: ["@synodlab/synod"] },
   },
 });
 
-/** The later releases take long to build, so a short test uses today's package instead. */
-const previous: (typeof released)[] = await Promise.all(
-  flags.previous.map((name) => import(name)),
-);
 const listing = (version: number, Base = Replicated) =>
   counter(Base, version, { hasVersionOf: true });
 const PLANS: [first: Workload, next: Workload, kind: typeof Trial][] = [
@@ -90,15 +80,14 @@ const PLANS: [first: Workload, next: Workload, kind: typeof Trial][] = [
   [counter(Replicated), counter(Replicated, 1), Trial],
   [counter(Replicated, 1), counter(Replicated, 2), OperatedTrial],
   [listing(1), listing(2), OperatedTrial],
+  [listing(1, released.Replicated), listing(1), UpgradeTrial],
 ];
-for (const p of previous) PLANS.push([listing(1, p.Replicated), listing(1), Trial]);
 
 const end = Date.now() + 1000 * Number(flags.seconds);
 const report = emptyReport();
 let runs = 0;
 
 await preload(released.Replica);
-for (const p of previous) await preload(p.Replica);
 for (; flags.seconds ? Date.now() < end : runs < Number(flags.runs); runs++) {
   const seed = Number(flags.seed) + runs;
   const [first, next, Kind] = PLANS[seed % PLANS.length]!;

@@ -3,10 +3,8 @@
 import { Replicated } from "@synodlab/synod";
 import * as small from "@synodlab/synod/replicated";
 
-/** Package 0.3 left these names to the subclass. */
+/** The main entry point leaves these names to the subclass. */
 export abstract class OwnMembers extends Replicated<number> {
-  static version = "1.2.0";
-
   constructor(
     private ctx: { id: string },
     private env: { NAME: string },

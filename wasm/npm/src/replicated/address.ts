@@ -1,7 +1,7 @@
 // Sends requests to the Durable Objects of a group.
 
 import { type Doubt, UNSENT } from "./doubt";
-import { newerPackage } from "./entry";
+import { foreignAnswer } from "./errors";
 import { objectName, Places, parsePaths } from "./places";
 import type { Namespace } from "./runtime";
 
@@ -61,13 +61,11 @@ export class Address {
     const locationHint = paths[to]!.at(-1) ?? this.locations[to];
     const id = this.namespace.idFromName(objectName(this.name, to, paths[to]!));
     const stub = this.namespace.get(id, locationHint ? { locationHint } : {});
-    try {
-      return await stub.fetch(`https://replica.invalid/${path}?${query}`, init);
-    } catch (error) {
-      // Package 0.3 reports this permanent error by throwing it from the object's constructor.
-      const refused = String(error).includes("a newer version of the package wrote");
-      throw refused ? newerPackage("object's storage") : error;
-    }
+    const response = await stub.fetch(`https://replica.invalid/${path}?${query}`, init);
+    // Every answer of a replica has this header, unless it opens a WebSocket.
+    if (!response.ok || response.headers.has("Paths")) return response;
+    await response.text();
+    throw foreignAnswer(to);
   }
 }
 

@@ -55,7 +55,7 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
     throw new GroupError("setup", "keys, import and move need a class with `static version`");
   if (needs > code.version) throw outdated(needs, code.version);
   const version = Math.max(machine.version, versionNeeded(proposal, state));
-  if (version > machine.version) checkSupport(version, machine.version, peers);
+  if (version > machine.version) checkSupport(version, peers);
   else if (state.logFullError) {
     // A deploy has removed the cause, and the snapshot that empties the log is on its way.
     if (state.awaitsSnapshot && !state.unsavable && !state.audit.mustKeepLog) return undefined;
@@ -90,15 +90,11 @@ export function versionNeeded(
   return Math.max(code.versionOf(unwrapExact(value)), needsFormat2 ? 1 : 0);
 }
 
-/**
- * A rise needs a majority, so that the group keeps working. The first one needs both peers, because
- * package 0.3 cannot vote without applying. Safety does not depend on this check.
- */
-export function checkSupport(version: number, inEffect: number, peers: Peers): void {
-  if (peers.supporting(version).length && (inEffect || peers.supporting(1).length === 2)) return;
-  const objects = inEffect ? "two of the three objects" : "all three objects";
+/** A rise needs a majority, so that the group keeps working. Safety does not depend on this. */
+export function checkSupport(version: number, peers: Peers): void {
+  if (peers.supporting(version).length) return;
   throw new Retry(
-    `the command needs version ${version}, so ${objects} must be reachable and run that version`,
+    `the command needs version ${version}, so two of the three objects must be reachable and run that version`,
     { needs: version },
   );
 }

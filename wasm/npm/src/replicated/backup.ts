@@ -12,7 +12,7 @@ export interface Backup {
   time: number;
   timers: Timer[];
   keys: [key: string, KeyUse][];
-  /** The replicas' location hints, where "" is none. Package 0.4 wrote no such list. */
+  /** The replicas' location hints, where "" is none. Older backups lack this list. */
   locations?: string[];
   state: unknown;
 }

@@ -84,7 +84,7 @@ export class Chores {
     const audited = state.applied >= state.audit.storedSlot;
     if (leading && audited && !state.comparable && state.logIsLong) {
       try {
-        checkSupport(state.code.version, version, peers);
+        checkSupport(state.code.version, peers);
         state.rehearse(state.code.version);
         version = state.code.version;
       } catch {

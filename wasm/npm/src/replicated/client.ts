@@ -79,7 +79,7 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
   };
   return {
     async propose<Result>(command: unknown, options: { key?: string | undefined } = {}) {
-      // `commands.map(group.propose)` passes an index here, and package 0.3 allowed that.
+      // `commands.map(group.propose)` passes an index here.
       if (typeof options !== "number") checkOptions(options, { key: KEY });
       const { key } = options;
       return (await trackDoubt((doubt) => caller().propose(command, { key }, doubt))) as Result;

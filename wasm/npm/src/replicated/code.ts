@@ -16,7 +16,7 @@ const MAX_WARNINGS = 20;
 const MAX_REUSED_CHARACTERS = 100_000;
 /** The largest state that the manual supports. A second copy of a larger one may not fit. */
 const MAX_TESTED_CHARACTERS = 10_000_000;
-/** A class that was written for package 0.3 must not need much more memory than it did there. */
+/** The same limit for a class without a version, whose JSON may take far more memory. */
 const MAX_TESTED_WITHOUT_VERSION = 2_000_000;
 
 /** Marks the class Replicated itself, where the user's chain of classes ends. */
@@ -69,12 +69,9 @@ export class Code {
     for (const method of ["apply", "save", "restore"] as const)
       if (typeof user[method] !== "function")
         throw new GroupError("setup", `${name} has no method ${method}`);
-    this.version = Number.isSafeInteger(version) ? Math.max(0, version as number) : 0;
-    if (version === this.version) return;
-    if (typeof version === "number" || /^\d+$/.test(String(version)))
+    if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 0)
       throw new GroupError("setup", `${name}.version must be a positive integer`);
-    // A class written for package 0.3 may use the name for something else, such as "1.2.0".
-    this.warn("static version is ignored, because it is not a positive integer");
+    this.version = version;
   }
 
   get guest(): Guest | undefined {
@@ -168,8 +165,8 @@ export class Code {
       const tested = large && !version && earlierSize > limit;
       if (tested && isPlainJson(saved, { dates: true })) return text;
       if (!version) this.jsonWarning = undefined;
-      // A second copy of a large state may not fit in memory, and package 0.3 let a constructor
-      // have side effects. Neither risk is worth taking for a text that loses nothing.
+      // A second copy of a large state may not fit in memory, and a constructor that takes the
+      // context may have side effects. Neither risk is worth taking if the text loses nothing.
       const risky = large || (!this.version && takesContext(this.statics));
       if (risky && (version || saved === undefined || isPlainJson(saved))) return text;
       const spare = this.keptSpare ?? this.spare();

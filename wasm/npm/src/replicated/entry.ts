@@ -4,7 +4,7 @@
 // its class declares a version and a command needs that version.
 //
 // Format 2 is the digit 2, the JSON of an Entry without its command, a newline, and the command in
-// the exact encoding. That is not valid JSON, so package 0.3 stops instead of applying it.
+// the exact encoding.
 
 import { decode } from "./codec";
 import { GroupError } from "./errors";
@@ -43,7 +43,7 @@ export interface Entry {
   command?: unknown;
   /**
    * The encoded state before the group's first command, so that a replay does not depend on the
-   * field initializers of a later class. Packages 0.3 and 0.4 ignore it.
+   * field initializers of a later class.
    */
   initial?: string | undefined;
   /** Asks each replica to check its state here, unless there was a check after the given slot. */
@@ -64,12 +64,12 @@ export function writeEntry(header: Omit<Entry, "command">, command?: string): Ui
   return checkSize(toBytes(command ? `${fields.slice(0, -1)},"command":${command}}` : fields));
 }
 
-/** A check has format 1 at every version. Package 0.3 skips it as an expired command. */
+/** A check has format 1 at every version. */
 export function checkEntry(id: Id, checkAfter: number): Uint8Array {
   return toBytes(JSON.stringify({ checkAfter, id, at: -2 * REMEMBER_MS }));
 }
 
-/** An entry that only fills a slot. Every package skips it as a superseded check. */
+/** An entry that only fills a slot. A replica skips it as a superseded check. */
 export function noopEntry(id: Id): Uint8Array {
   return checkEntry(id, -1);
 }

@@ -56,7 +56,23 @@ export function outdated(needed: number, running: number): GroupError {
   );
 }
 
-/** The body is plain text, because package 0.3 shows it to the user. */
+const UPGRADE_STEP =
+  "deploy this package to all objects and callers at once, or deploy package 0.12 first";
+
+/** `party` is a peer or a caller. */
+export function unsupportedPackage(party: string): GroupError {
+  return new GroupError("outdated", `${party} runs a package older than 0.11; ${UPGRADE_STEP}`);
+}
+
+export function foreignAnswer(node: number): GroupError {
+  return new GroupError(
+    "setup",
+    `replica ${node} did not answer as Replicated does; if the class has its own fetch method, ` +
+      "return super.fetch(request) for the host replica.invalid; if the object runs a package " +
+      `older than 0.11, ${UPGRADE_STEP}`,
+  );
+}
+
 export function toResponse(error: GroupError | Retry, headers: Record<string, string>): Response {
   const Refusal = JSON.stringify(error instanceof Retry ? error.advice : { code: error.code });
   return new Response(error.message, { status: 503, headers: { ...headers, Refusal } });

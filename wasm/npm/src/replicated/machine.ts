@@ -22,8 +22,6 @@ export const ALREADY_USED =
 class Ledger {
   /** The version of the class that is in effect. */
   version = 0;
-  /** The number of commands since that version took effect. Only package 0.4 reads it. */
-  commands = 0;
   /** The number of commands that have thrown an error, from version 1 on. */
   failures = 0;
   /** Whether a command or an import has been executed. */
@@ -96,7 +94,7 @@ export class Machine {
     // This entry was overtaken by a rise. Newer code will propose its command again.
     if (version < this.version) return;
     this.advance(time);
-    if (version > this.version) Object.assign(this.ledger, { version, commands: 0 });
+    this.ledger.version = version;
     // Skip duplicates, and also expired commands, which may have been executed and then forgotten.
     // The caller of an expired command has already given up.
     if (action?.kind === "tick" || at < this.time - REMEMBER_MS || this.outcomeOf(id)) return;
@@ -131,7 +129,6 @@ export class Machine {
   private execute(command: unknown): Outcome {
     const { ledger, time, version } = this;
     ledger.used = true;
-    ledger.commands++;
     const apply = () => this.code.apply(command, time, version);
     if (!version) return apply();
     const outcome = withTimers(ledger.timers, time, apply);
@@ -247,9 +244,7 @@ export class Machine {
     const text = toText(bytes);
     const saved: Saved = JSON.parse(text);
     if (saved.version > 2) throw newerPackage("snapshot");
-    const { time, done, keys, state } = saved;
-    const { ledger = { ...new Ledger(), used: time > 0, commands: Number.MAX_SAFE_INTEGER } } =
-      saved;
+    const { time, done, keys, state, ledger = { ...new Ledger(), used: time > 0 } } = saved;
     if (ledger.version > this.code.version) throw outdated(ledger.version, this.code.version);
     this.code.restore(ledger.version ? revive(state) : state, ledger.version);
     this.savedSize = text.length - text.indexOf(',"state":');

@@ -51,7 +51,7 @@ const EXACT = "=";
 
 interface JsonOutcome {
   result?: unknown;
-  /** The error's message. Package 0.3 ignores its name and fields. */
+  /** The error's message. */
   error?: string;
   name?: string;
   /** Each field is in the exact encoding. */
@@ -83,15 +83,6 @@ export function failure(error: unknown): Outcome {
 
 export function isFailure(outcome: Outcome): boolean {
   return outcome.startsWith('{"error"');
-}
-
-/** Converts an outcome for a caller with package 0.3, which reads only JSON. */
-export function asJson(outcome: Outcome): Outcome {
-  if (!outcome.startsWith(EXACT)) return outcome;
-  const result = resultOf(outcome);
-  const { problem } = wrap(result, "result");
-  const error = `the call succeeded, but ${problem}; upgrade the caller's package`;
-  return JSON.stringify(problem ? { error } : { result });
 }
 
 /** Returns the result in an outcome, or throws its error. */

@@ -103,7 +103,7 @@ export async function exportFrom(caller: Caller, node: number): Promise<string> 
     NODES.map((n) => caller.operate(n, "disk", null, { timeoutMs: ATTEMPT_MS })),
   );
   const former = await findFormer(caller, node);
-  // This is the usual case, and the only one that package 0.4 supports.
+  // Usually the replica's current object has all its data.
   if (!former.some((o) => o.holdings?.cluster)) return caller.operate(node, "salvage", null);
   const [base, ...others] = await findOwn(caller, node, former);
   const { votes } = await collectVotes(caller, base!, others, base!.chosen);

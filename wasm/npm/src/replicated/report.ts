@@ -77,6 +77,7 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   const { role, votes, era, settled, voters } = status;
   const { version, moving, paths } = state.machine.ledger;
   const disputed = state.audit.problems.length > 0;
+  member.links.refusals.forEach(note);
   state.problems.forEach(note);
   if (disputed) explainDifference(site).forEach(note);
   if (state.logFullError) note(state.logFullError);

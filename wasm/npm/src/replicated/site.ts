@@ -157,7 +157,7 @@ export class Site implements Home {
   freeze(disk: string, newDisk: string): void {
     this.checkUnchanged(disk === this.store.disk && !this.store.get("destroyed"));
     this.stop();
-    this.store.upgrade(); // package 0.3 would continue to vote
+    this.store.upgrade();
     this.store.set("frozen", newDisk);
     this.store.set("chosen", this.chosen);
   }

@@ -98,9 +98,8 @@ export class State {
     return this.candidate !== undefined || this.wantsCheck(BEFORE_SLEEP_MS);
   }
 
-  /** Whether a peer's snapshot may overwrite this state. Package 0.3 has not `tested` its own. */
-  acceptsSnapshot(tested: boolean): boolean {
-    if (this.unsavable && !tested) return false;
+  /** Whether a peer's snapshot may overwrite this state. */
+  get acceptsSnapshot(): boolean {
     return !this.machine.version || !this.audit.problems.length;
   }
 
@@ -258,7 +257,7 @@ export class State {
 
   private get worthSaving(): boolean {
     const { snapshotBytes } = this;
-    // A snapshot changes such a state, so it must come no sooner than with package 0.3.
+    // A snapshot changes such a state, so it comes only when the log has grown large.
     if (this.jsonWarning) return this.logBytes > Math.max(CHECK_BYTES, snapshotBytes);
     return this.logIsLong || (this.changed && (this.stateIsSmall || !snapshotBytes));
   }

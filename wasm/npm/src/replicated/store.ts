@@ -35,7 +35,7 @@ export interface Check {
 }
 
 interface Facts {
-  /** The format of the storage. It is 1 for as long as package 0.3 may use it, and then 2. */
+  /** The format of the storage. Format 1 has no versions, moves, recovery or destruction. */
   version: number;
   disk: string;
   /** The disks of the initial voters. */
@@ -92,7 +92,7 @@ export class Store {
     return value;
   }
 
-  /** Makes package 0.3 refuse this storage. */
+  /** Marks the storage as format 2. Call it before you store anything that format 1 lacks. */
   upgrade(): void {
     if (this.format === 1) this.format = this.set("version", 2);
   }

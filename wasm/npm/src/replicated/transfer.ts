@@ -14,8 +14,6 @@ const MAX_STALL_MS = 16_000;
 interface Outgoing {
   slot: number;
   bytes: Uint8Array;
-  /** Package 0.3 acknowledges nothing, so it gets the whole snapshot at once. */
-  paced: boolean;
   sent: number;
   acknowledged: number;
 }
@@ -32,18 +30,18 @@ export class Sender {
   ) {}
 
   /** Starts or resumes a transfer. The peer keeps asking for as long as it needs one. */
-  request(paced: boolean): void {
+  request(): void {
     if (Date.now() < this.resendAt) return;
     this.resendAt = Date.now() + this.stallMs;
     this.stallMs = Math.min(2 * this.stallMs, MAX_STALL_MS);
-    if (!paced || !this.transfer?.acknowledged) {
+    if (!this.transfer?.acknowledged) {
       const snapshot = this.store.snapshot();
-      this.transfer = snapshot && { ...snapshot, paced, sent: 0, acknowledged: 0 };
+      this.transfer = snapshot && { ...snapshot, sent: 0, acknowledged: 0 };
     }
     if (!this.transfer) return;
     this.transfer.sent = this.transfer.acknowledged;
     // Begin with one piece, because the peer may be busy with the other replica's snapshot.
-    this.send(this.transfer, paced ? PIECE_BYTES : Number.POSITIVE_INFINITY);
+    this.send(this.transfer, PIECE_BYTES);
   }
 
   /** Handles an acknowledgment, and reports whether the transfer has made progress. */
@@ -65,12 +63,12 @@ export class Sender {
   }
 
   private send(transfer: Outgoing, window: number): void {
-    const { slot, bytes, paced, acknowledged } = transfer;
+    const { slot, bytes, acknowledged } = transfer;
     const size = bytes.length;
     for (; transfer.sent < Math.min(size, acknowledged + window); transfer.sent += PIECE_BYTES) {
       const at = transfer.sent;
       const piece = bytes.subarray(at, at + PIECE_BYTES);
-      this.links.send(this.to, { kind: "snapshot", slot, at, size, paced }, piece);
+      this.links.send(this.to, { kind: "snapshot", slot, at, size, paced: true }, piece);
     }
   }
 }
@@ -83,7 +81,7 @@ export class Receiver {
 
   /** Takes a piece, and returns the snapshot if it is now complete. */
   take(from: number, frame: Frame & { kind: "snapshot" }, piece: Uint8Array) {
-    const { slot, at, size, paced } = frame;
+    const { slot, at, size } = frame;
     const source = `${from} ${slot} ${size}`;
     // Stay with a sender that makes progress, or two senders would keep interrupting each other.
     if (at === 0 && (!this.transfer || Date.now() - this.progressAt > STALL_MS))
@@ -94,7 +92,7 @@ export class Receiver {
       transfer.at += piece.length;
       this.progressAt = Date.now();
     }
-    if (paced) this.links.send(from, { kind: "received", slot, at: transfer?.at ?? 0 });
+    this.links.send(from, { kind: "received", slot, at: transfer?.at ?? 0 });
     if (transfer?.at !== size) return undefined;
     this.transfer = undefined;
     return transfer.bytes;

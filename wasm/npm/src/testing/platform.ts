@@ -143,7 +143,6 @@ export class Platform {
   }
 }
 
-/** Package 0.3 recognizes a namespace by the name of this class. */
 export class DurableObjectNamespace {
   constructor(
     private platform: Platform,
@@ -151,7 +150,7 @@ export class DurableObjectNamespace {
   ) {}
 
   jurisdiction(name: string): object {
-    return restricted(this.platform, name);
+    return new DurableObjectNamespace(this.platform, name);
   }
 
   idFromName(name: string): ObjectId {
@@ -166,9 +165,4 @@ export class DurableObjectNamespace {
         this.platform.fetch(object, new Message(init.body, { ...init, url }), init.signal),
     };
   }
-}
-
-/** This is outside the class, because the bundler renames a class that refers to itself. */
-function restricted(platform: Platform, jurisdiction: string): object {
-  return new DurableObjectNamespace(platform, jurisdiction);
 }

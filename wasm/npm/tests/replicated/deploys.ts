@@ -102,15 +102,18 @@ scenario("a new class that cannot restore the state does not stop the group", V1
   await rig.expect(["a"]);
 });
 
-scenario("raising the version from 0 needs all three objects", V0, async (rig, p) => {
+scenario("raising the version from 0 needs two objects", V0, async (rig, p) => {
   await rig.group.propose(add("a"));
-  rig.deploy(V1);
-  p.network.isolate("g/2");
-  await assert.rejects(rig.group.propose(add("b")), /all three objects/);
-  assert.deepEqual(await rig.group.read(), ["a"]);
+  rig.deploy(V1, [0]);
+  await assert.rejects(rig.via(0).propose(add("b")), /two of the three objects/);
   assert.equal(rig.fact(0, "version"), 1);
-  p.network.heal();
+
+  rig.deploy(V1, [1]);
   await rig.group.propose(add("c"));
+  await rig.fillLog();
+  await assert.rejects(rig.via(2).read(), { code: "outdated" });
+  rig.deploy(V1, [2]);
+  await p.sleep(QUIET_MS);
   await rig.expect(["a", "c"]);
 });
 

@@ -18,7 +18,7 @@ export interface Command {
   inMs?: number;
 }
 
-/** Returns a class without a version that keeps a list. `Base` may come from package 0.3. */
+/** Returns a class without a version that keeps a list. `Base` may be the previous release's. */
 export function listOn(Base: typeof Replicated) {
   return class List extends Base<Command> {
     items: unknown[] = [];

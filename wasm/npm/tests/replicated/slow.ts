@@ -144,25 +144,3 @@ for (const [pace, restMs] of Object.entries({ "stays awake": 0, "sleeps in betwe
       `the pauses were ${pauses}`,
     );
   });
-
-scenario(
-  "both ends of a link tell package 0.9 that they report their timing",
-  V1,
-  async (rig) => {
-    const announced = new Set<string | null>();
-    rig.deploy(
-      class extends V1 {
-        override async fetch(request: Request): Promise<Response> {
-          const response = await super.fetch(request);
-          if (response.status === 101) {
-            announced.add(new URL(request.url).searchParams.get("timing"));
-            announced.add(response.headers.get("Timing"));
-          }
-          return response;
-        }
-      },
-    );
-    await start(rig);
-    assert.deepEqual([...announced], ["true"]);
-  },
-);

@@ -1,4 +1,4 @@
-// Tests classes that were written for package 0.3, and do things that it allowed.
+// Tests classes without a version, whose state is stored as JSON.
 
 import assert from "node:assert/strict";
 import { add, type Command, QUIET_MS, scenario, V0 } from "./fixtures";
@@ -20,7 +20,6 @@ scenario("a class that saves all its fields saves no bindings", SavesFields, asy
 });
 
 class OwnNames extends SavesFields {
-  static version = "1.2.0";
   declare env: unknown;
   alarm = false;
   status = "open";
@@ -33,13 +32,21 @@ class OwnNames extends SavesFields {
   }
 }
 
-scenario("a class keeps its own env, ctx, alarm and version", OwnNames, async (rig, p) => {
+scenario("a class keeps its own env, ctx and alarm", OwnNames, async (rig) => {
   await rig.fillLog();
   const { version, state } = JSON.parse(await rig.group.export());
   assert.deepEqual(state, { items: [], env: "own", alarm: false, status: "open" });
   assert.equal(version, 0);
-  assert.match(p.logs.join(), /version is ignored/);
 });
+
+for (const version of ["1.2.0", "2", 1.5, -1])
+  scenario(`the version ${JSON.stringify(version)} is refused`, V0, async (rig) => {
+    await rig.group.propose(add("a"));
+    rig.deploy(Object.assign(class extends V0 {}, { version }));
+    await assert.rejects(rig.group.read(), { code: "setup", message: /positive integer/ });
+    rig.deploy(V0);
+    await rig.expect(["a"]);
+  });
 
 scenario("a constructor that takes the context runs once per start", V0, async (rig) => {
   const contexts: object[] = [];
@@ -114,7 +121,7 @@ class FillsDefault extends V0 {
 }
 
 for (const Class of [Stamped, FillsDefault])
-  scenario(`${Class.name} takes snapshots when package 0.3 did`, Class, async (rig) => {
+  scenario(`${Class.name} takes a snapshot only of a large log`, Class, async (rig) => {
     await rig.group.propose(add({}));
     await rig.fillLog();
     assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
