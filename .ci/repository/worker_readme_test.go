@@ -72,7 +72,8 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	term.dir = filepath.Join(term.dir, "../myservice")
 	term.replace("internal/locks/locks.go", "held by", "taken by")
 	addSecretsAndJavaScript(term)
-	stop = term.serve("ADMIN_SECRET=right FROM_SHELL=shell UNNAMED=x npm start")
+	stop = term.serve("ADMIN_SECRET=right FROM_SHELL=shell UNNAMED=x MENTIONED=x " +
+		"IN_BRACKETS=x IN_PARAMETER=x IN_GO=x npm start")
 	require.Equal(t, strings.ReplaceAll(answer+answer, "held", "taken"), term.run(askTwice))
 
 	t.Log("Only the secret opens the admin routes.")
@@ -87,7 +88,7 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	require.Equal(t, "405", term.run(admin+"cut"))
 
 	t.Log("The user's secrets and files reach the Worker, and a missing secret is named.")
-	require.JSONEq(t, `{"text": "hello", "values": ["é \"#1\"", "shell", {"n": 1}, null], "count": 5}`,
+	require.JSONEq(t, `{"text": "hello", "values": ["é \"#1\"", "shell", {"n": 1}, null], "count": 8}`,
 		term.run("curl -s 127.0.0.1:8787/mine"))
 	output := stop(syscall.SIGINT)
 	require.Regexp(t, `FORGOTTEN is not set.*\.dev\.vars`, output)
@@ -137,7 +138,17 @@ func requireOutageIsSurvived(term terminal, section string) {
 func addSecretsAndJavaScript(term terminal) {
 	term.write(".dev.vars", `FROM_FILE='é "#1"'`)
 	term.write("lib/greeting.txt", "hello")
+	term.write("lib/reads.js", `// Do not use env.MENTIONED.
+		/*! Nor env.MENTIONED. */
+		export const MENTIONED = { MENTIONED: "env.MENTIONED" }.MENTIONED;
+		export const brackets = (env) => env["IN_BRACKETS"];
+		export default { fetch: (request, { IN_PARAMETER }) => IN_PARAMETER };`)
+	term.write("handler/reads.go", `package main
+		import ("os"; "github.com/syumai/workers/cloudflare")
+		// Do not call cloudflare.Getenv("MENTIONED").
+		func reads() string { return "http://" + cloudflare.Getenv("IN_GO") + os.Getenv("MENTIONED") }`)
 	term.write("lib/mine.js", `import text from "./greeting.txt";
+		import "./reads.js";
 		export function mine(env) {
 			const { FROM_SHELL } = env;
 			const values = [env.FROM_FILE, FROM_SHELL, env.FROM_TOML, env.FORGOTTEN];

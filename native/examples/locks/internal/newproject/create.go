@@ -31,6 +31,7 @@ var copiedFiles = []string{
 	"worker/local/bundle.js",
 	"worker/local/outage.js",
 	"worker/local/packages.js",
+	"worker/local/reads.js",
 	"worker/local/settings.js",
 	"worker/local/unwatched.js",
 	"worker/local/variables.js",

@@ -3,11 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { load } from "./packages.js";
-
-/** Matches env.NAME in JavaScript, and cloudflare.Getenv("NAME") in Go. */
-const READ = /(?:\benv\??\.|\bcloudflare\.Getenv\(")([A-Z][A-Z\d_]*)\b/g;
-/** Matches anything that could be the name of a variable, however the code reads it. */
-const NAME = /\b[A-Z][A-Z\d_]+\b|(?<=\benv\??\.|Getenv\(")\w+/g;
+import { variablesReadBy } from "./reads.js";
 
 /**
  * Reads the same files as wrangler.
@@ -28,24 +24,18 @@ function readSecretFiles() {
  */
 export function collectVariables(settings, sources) {
   const variables = { ...settings.vars, ...readSecretFiles() };
-  const code = sources.map((file) => readFileSync(file, "utf8")).join("\n");
+  const read = sources.flatMap(variablesReadBy);
   const required = settings.secrets?.required ?? [];
   const objects = settings.durable_objects?.bindings?.map(({ name }) => name) ?? [];
 
   // The rest of your environment may hold credentials that are not meant for this Worker.
-  const named = [
-    "ADMIN_SECRET",
-    ...Object.keys(variables),
-    ...required,
-    ...(code.match(NAME) ?? []),
-  ];
-  for (const name of named)
+  for (const name of ["ADMIN_SECRET", ...Object.keys(variables), ...required, ...read])
     if (process.env[name] && !objects.includes(name)) variables[name] = process.env[name];
 
   // A variable may be optional, so a missing one is no error.
   const provided = ["ADMIN_SECRET", ...Object.keys(variables), ...objects];
-  const read = [...code.matchAll(READ)].map(([, name = ""]) => name);
-  for (const name of new Set([...required, ...read]))
+  const capitalized = read.filter((name) => /^[A-Z][A-Z\d_]*$/.test(name));
+  for (const name of new Set([...required, ...capitalized]))
     if (!provided.includes(name))
       console.warn(
         `Warning: ${name} is not set. If it is a secret, add ${name}=VALUE to .dev.vars.`,
