@@ -58,7 +58,8 @@ type VersionedMachine interface {
 	VersionOf(command []byte) (version int, known bool)
 	// UseVersion announces the version in effect for the calls that follow. Apply must follow the
 	// rules of that version, Snapshot must write its format, and Restore receives its format.
-	// UseVersion is called again after each restart, so it should only remember the number.
+	// UseVersion is called again after each restart and each Restore, so it should only remember
+	// the number.
 	UseVersion(version int)
 }
 

@@ -67,6 +67,32 @@ func TestStateMachineVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testin
 	require.ErrorContains(t, r.tryOpen(3, newVersionedMachine(1<<16)), "use 0 to 65535")
 }
 
+// resettingMachine forgets its version in Restore, as a machine does that begins with *m = *New().
+type resettingMachine struct {
+	*versionedMachine
+	restored bool
+}
+
+func (m *resettingMachine) Restore(r io.Reader) error {
+	m.activeVersion = 0
+	m.restored = true
+	return m.Machine.Restore(r)
+}
+
+func TestVersionIsAnnouncedAgainAfterRestore(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, newVersionedMachine(1))
+	require.Equal(t, "1 at 1", r.do(1, "1"))
+	require.NoError(t, r.groups[1].engine.Rewrite(t.Context())) // takes a snapshot
+	r.stop(1)
+
+	m := &resettingMachine{versionedMachine: newVersionedMachine(1)}
+	r.mustOpen(1, m)
+	require.Equal(t, "2 at 1", r.do(1, "1"))
+	require.True(t, m.restored)
+}
+
 // slotReporter returns the slot of each command. If it is faulty, its third result is wrong.
 type slotReporter struct {
 	listMachine

@@ -79,7 +79,7 @@ func (c *checker) step(original *instance, version int, slot uint64, command []b
 		return err
 	}
 	restored := c.start()
-	if err := restored.at(version).Restore(bytes.NewReader(before)); err != nil {
+	if err := restored.restore(version, before); err != nil {
 		return fmt.Errorf("cannot restore the snapshot: %w", err)
 	}
 	if err := expectSnapshot(restored.machine, before, errRoundTrip); err != nil {

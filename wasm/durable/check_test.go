@@ -109,6 +109,23 @@ func TestCheckSnapshotsShowsAStringThatJSONChanges(t *testing.T) {
 	require.ErrorContains(t, err, `{"n\\ufffd":1}`)
 }
 
+// A resettingTally forgets its version in Restore, and its results show the version.
+type resettingTally struct{ tally }
+
+func (m *resettingTally) Apply(slot uint64, command []byte) []byte {
+	return fmt.Append(m.tally.Apply(slot, command), m.version)
+}
+
+func (m *resettingTally) Restore(r io.Reader) error {
+	*m = resettingTally{}
+	return m.tally.Restore(r)
+}
+
+func TestVersionIsAnnouncedAgainAfterRestore(t *testing.T) {
+	newMachine := func() *resettingTally { return &resettingTally{tally{counts: map[string]int{}}} }
+	require.NoError(t, CheckSnapshots(newMachine, workload))
+}
+
 func TestMachineOnDiskIsRefused(t *testing.T) {
 	type onDisk struct{ rsm.DiskMachine }
 	require.ErrorIs(t, CheckSnapshots(func() onDisk { return onDisk{} }, workload), errOnDisk)

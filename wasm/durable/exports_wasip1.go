@@ -6,11 +6,7 @@ package durable
 // Nothing here recovers from a panic. The program then exits, and the host discards its memory
 // together with any half-changed state.
 
-import (
-	"bytes"
-
-	"github.com/synodlab/synod/wasm/internal/heap"
-)
+import "github.com/synodlab/synod/wasm/internal/heap"
 
 //go:wasmimport synod1 read
 func hostRead(to *byte)
@@ -93,5 +89,5 @@ func exportRestore(size uint32, version int32) {
 	// The spare instance serves many groups, so nothing of the previous machine may remain.
 	current = newInstance(registered.newMachine())
 	heap.Check()
-	report(current.at(int(version)).Restore(bytes.NewReader(input(size))))
+	report(current.restore(int(version), input(size)))
 }

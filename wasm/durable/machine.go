@@ -85,6 +85,17 @@ func (in *instance) at(version int) Machine {
 	return in.machine
 }
 
+// restore replaces the state with a snapshot in the format of a version.
+func (in *instance) restore(version int, snapshot []byte) error {
+	if err := in.at(version).Restore(bytes.NewReader(snapshot)); err != nil {
+		return err
+	}
+	// Restore may have reset the whole machine, including the version that it was told.
+	in.announced = -1
+	in.at(version)
+	return nil
+}
+
 const maxVersion = 65535
 
 // version returns the highest version that the machine supports.

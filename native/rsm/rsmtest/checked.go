@@ -105,6 +105,7 @@ func (m *checkedMachine) Restore(r io.Reader) (err error) {
 		return nil
 	})
 	if err == nil {
+		m.UseVersion(m.version) // A node does this too, but only after the comparison below.
 		m.checkAgainstReference()
 	} else if !source.failed { // a simulated fault is not the machine's failure
 		m.sim.fail(failureBadSnapshot, "Restore fails on the snapshot after %d commands: %v%s",

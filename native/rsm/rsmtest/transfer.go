@@ -41,6 +41,7 @@ func (s *simulation) checkTransfer() {
 		m.sync()
 		m.callMethodUnderTest("Restore", func() error { return m.userMachine.Restore(from(m.dir)) })
 		if !s.failed() {
+			m.UseVersion(version) // as a node does after Restore
 			m.checkAgainstReference()
 		}
 	}

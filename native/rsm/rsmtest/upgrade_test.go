@@ -43,6 +43,12 @@ func (m *upgradedTally) Snapshot() io.WriterTo {
 	return m.tally.Snapshot()
 }
 
+// Restore also clears the version, as a machine does that begins with *m = *New().
+func (m *upgradedTally) Restore(r io.Reader) error {
+	m.version = 0
+	return m.tally.Restore(r)
+}
+
 func openTally(string) (*tally, error) { return tallyWithBug("")(), nil }
 
 func randomUpgradedCommand(r *rand.Rand) []byte {

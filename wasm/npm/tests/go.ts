@@ -104,7 +104,8 @@ scenario("a rollback works until a command raises the version", Plain, async (ri
   assert.match(await propose(rig, "old"), /^refused: version 2 .*plus one/);
   assert.match(await rig.problems(), /deploy version 2 .*plus one/);
   rig.deploy(Versioned);
-  await expectJournal(rig, "1/0/old;2/0/old;3/1/new;");
+  await propose(rig, "old");
+  await expectJournal(rig, "1/0/old;2/0/old;3/1/new;4/1/old;");
 });
 
 scenario(

@@ -92,7 +92,8 @@ func (j *journal) Restore(r io.Reader) error {
 	if int(b[0]) != j.version {
 		return fmt.Errorf("format %d at version %d", b[0], j.version)
 	}
-	j.text = bytes.TrimPrefix(b[1:], []byte(addedField))
+	// This clears the version too, so the tests show that it is announced again.
+	*j = journal{text: bytes.TrimPrefix(b[1:], []byte(addedField))}
 	switch variant {
 	case "unrestorable":
 		return errors.New("illegible")
