@@ -9,7 +9,7 @@ import (
 )
 
 // callBinding calls the function that wasm/npm/src/go/worker.ts adds to the Worker's bindings.
-func callBinding(ctx context.Context, group, method string, input []byte) reply {
+func callBinding(ctx context.Context, group, method, key string, input []byte) reply {
 	binding := cloudflare.GetBinding("synod:1")
 	if binding.Type() != js.TypeFunction {
 		return refusal(errors.New(
@@ -23,7 +23,7 @@ func callBinding(ctx context.Context, group, method string, input []byte) reply 
 	defer onReply.Release()
 	array := js.Global().Get("Uint8Array").New(len(input))
 	js.CopyBytesToJS(array, input)
-	stopWaiting := binding.Invoke(group, method, array, onReply)
+	stopWaiting := binding.Invoke(group, method, array, onReply, key)
 	select {
 	case r := <-replies:
 		return r

@@ -2,6 +2,7 @@ package durable
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,6 +24,14 @@ func TestCommandThatIsNeverSentIsRefused(t *testing.T) {
 	} {
 		_, err := Group{Name: c.name}.Do(c.ctx, make([]byte, c.size))
 		require.ErrorContains(t, err, c.cause)
+		require.NotErrorIs(t, err, ErrUnknownOutcome)
+	}
+}
+
+func TestInvalidKeyIsRefused(t *testing.T) {
+	for _, key := range []string{"\xff", strings.Repeat("k", maxKeyBytes+1)} {
+		_, err := Group{Name: "main"}.DoWithKey(t.Context(), key, nil)
+		require.ErrorContains(t, err, "at most 256 bytes")
 		require.NotErrorIs(t, err, ErrUnknownOutcome)
 	}
 }

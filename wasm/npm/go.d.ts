@@ -22,6 +22,9 @@ export function goMachine(program: object): typeof GoMachine;
  * Returns a Worker whose Go handler can use `durable.Group`. `handlers` is the default export of
  * the worker.mjs that github.com/syumai/workers generates. For each call, `open` receives the name
  * that the Go handler has chosen, and returns the result of `group`.
+ *
+ * Ten handlers run at a time in an isolate. Up to 200 further requests wait for up to 15 s, and any
+ * others get status 503.
  */
 export function goWorker<Handlers extends object, Env = Record<string, object>>(
   handlers: Handlers,

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -279,4 +282,64 @@ func TestGoWorkerReportsOutcomesAndFreesEvictedInstances(t *testing.T) {
 		time.Sleep(time.Second) // Each measurement collects the garbage.
 		return instances() == 1
 	})
+}
+
+func TestGoHandlersTakeTurnsAndHonorKeys(t *testing.T) {
+	t.Parallel()
+	dir := newLockExample(t)
+	write(t, dir, "handler/calls.go", string(testenv.ReadFile(t, "testdata/go-calls.go")))
+	d := newDurableHost(t, buildGoTutorial(t, dir, "Go"), "LOCKS")
+	send := func(ctx context.Context, method, path, key string) (*http.Response, error) {
+		address := fmt.Sprint("http://127.0.0.1:", d.port.Load(), path)
+		request, err := http.NewRequestWithContext(ctx, method, address, nil)
+		require.NoError(t, err)
+		request.Header.Set("Idempotency-Key", key)
+		return http.DefaultClient.Do(request)
+	}
+	withKey := func(path string) string {
+		response, err := send(t.Context(), "POST", path, "k")
+		require.NoError(t, err)
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		return string(body)
+	}
+
+	t.Log("A repeated key gets the first result.")
+	awaitAnswer(d, "GET", "/lock/a", "")
+	require.Equal(t, "held by alice with token 1\n", withKey("/lock/a/alice"))
+	require.Equal(t, "free\n", awaitAnswer(d, "POST", "/unlock/a/alice", ""))
+	require.Equal(t, "held by alice with token 1\n", withKey("/lock/a/alice"))
+	require.Equal(t, "the key \"k\" was used for another command\n", withKey("/lock/b/bob"))
+
+	t.Log("Open streams, panics and canceled requests do not block the others.")
+	for range 12 {
+		stream, err := send(t.Context(), "GET", "/stream", "")
+		require.NoError(t, err)
+		defer stream.Body.Close()
+		require.Equal(t, http.StatusOK, stream.StatusCode)
+	}
+	var clients sync.WaitGroup
+	for i := range 12 {
+		clients.Go(func() {
+			_, err := d.request("POST", "/panic", "")
+			assert.Error(t, err)
+		})
+		clients.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i+1)*20*time.Millisecond)
+			defer cancel()
+			if response, err := send(ctx, "GET", "/lock/a", ""); err == nil {
+				response.Body.Close()
+			}
+		})
+	}
+	clients.Wait()
+	for range 30 {
+		clients.Go(func() {
+			answer, err := d.request("GET", "/lock/a", "")
+			assert.NoError(t, err)
+			assert.Equal(t, "free\n", answer)
+		})
+	}
+	clients.Wait()
 }

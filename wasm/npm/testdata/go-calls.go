@@ -23,6 +23,11 @@ func init() {
 		result, err := durable.Group{Name: r.PathValue("group")}.Do(ctx, command)
 		respond(w, result, err)
 	})
+	http.HandleFunc("POST /panic", func(http.ResponseWriter, *http.Request) { panic("on purpose") })
+	http.HandleFunc("GET /stream", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, "first")
+		time.Sleep(time.Hour)
+	})
 	http.HandleFunc("POST /later", func(w http.ResponseWriter, _ *http.Request) {
 		cloudflare.WaitUntil(func() {
 			for i := range 3 {

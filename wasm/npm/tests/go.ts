@@ -18,9 +18,14 @@ const [Plain, Versioned, Crashing] = [load("plain"), load("versioned"), load("cr
 const bytes = (text: string) => new Uint8Array(Buffer.from(text, "latin1"));
 
 /** Makes a call as a Go handler does, and describes the reply. */
-async function call(client: Group, method: "propose" | "read", input: string): Promise<string> {
+async function call(
+  client: Group,
+  method: "propose" | "read",
+  input: string,
+  key = "",
+): Promise<string> {
   const fetch = (_: unknown, env: Record<string, Binding>) =>
-    new Promise<Reply>((resolve) => env["synod:1"]!("g", method, bytes(input), resolve));
+    new Promise<Reply>((resolve) => env["synod:1"]!("g", method, bytes(input), resolve, key));
   const reply = await goWorker({ fetch }, () => client).fetch(null, {});
   if ("result" in reply) return Buffer.from(reply.result).toString("latin1");
   return `${reply.refused ? "refused" : "unknown"}: ${reply.error}`;
@@ -47,6 +52,14 @@ scenario("commands, results and snapshots are arbitrary bytes", Plain, async (ri
   await platform.sleep(QUIET_MS);
   await expectJournal(rig, `1/0/${largest};2/0/;3/0/sleep;`);
   await assert.rejects(rig.group.propose("text"), /must be a Uint8Array/);
+});
+
+scenario("a command with a key is executed once", Plain, async (rig, platform) => {
+  assert.equal(await call(rig.group, "propose", "a", "k"), "a");
+  await platform.sleep(QUIET_MS);
+  assert.equal(await call(rig.group, "propose", "a", "k"), "a");
+  assert.match(await call(rig.group, "propose", "b", "k"), /^refused: .*another command/);
+  await expectJournal(rig, "1/0/a;");
 });
 
 scenario("a slow leader hands over", Plain, async (rig, platform) => {

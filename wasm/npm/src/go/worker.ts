@@ -6,44 +6,67 @@ import { check } from "../argument";
 import { reason } from "../error";
 import { wasRefused } from "../replicated/doubt";
 import { explainVersions } from "../replicated/guest";
+import { keyReused } from "../replicated/machine";
 import { requireBytes } from "./machine";
+import { type KeepTurn, Overloaded, Turns } from "./turns";
 
 /** The name contains the version of the interface. */
 const BINDING = "synod:1";
 /** The events that github.com/syumai/workers handles in a Worker. */
 const EVENTS = ["fetch", "scheduled", "queue"];
 
+/** All Workers in an isolate share its memory. */
+const turns = new Turns();
+
 type Method = "propose" | "read";
 export type Reply = { result: Uint8Array } | { error: string; refused: boolean };
 
-/** Starts a call, and returns a function that drops its reply. */
+/** Starts a call, and returns a function that drops its reply. An empty `key` is none. */
 export type Binding = (
   name: string,
   method: Method,
   input: Uint8Array,
   onReply: (reply: Reply) => void,
+  key?: string,
 ) => () => void;
 
-async function call(open: () => api.Group, method: Method, input: Uint8Array): Promise<Reply> {
-  let client: api.Group | undefined;
+async function call(
+  open: () => api.Group,
+  method: Method,
+  input: Uint8Array,
+  key: string | undefined,
+): Promise<Reply> {
+  let client: api.GroupClient | undefined;
   try {
-    client = open();
+    client = open() as api.GroupClient;
     if (!client) throw new TypeError("the second argument of goWorker must return a group");
     // A client also encodes each value as JSON, which would list every byte of a Uint8Array.
-    return { result: requireBytes(await client[method](input.buffer), "result") };
+    const { buffer } = input;
+    const result = await (key ? client.propose(buffer, { key }) : client[method](buffer));
+    return { result: requireBytes(result, "result") };
   } catch (error) {
-    return { error: explainVersions(reason(error)), refused: !client || wasRefused(error) };
+    // A command with a reused key reaches the log, but is never executed.
+    const isKeyReused = key !== undefined && reason(error) === keyReused(key).message;
+    const refused = !client || isKeyReused || wasRefused(error);
+    return { error: explainVersions(reason(error)), refused };
   }
 }
 
-function newBinding(open: (name: string) => api.Group): Binding {
-  return (name, method, input, onReply) => {
+function newBinding(open: (name: string) => api.Group, keepTurn: KeepTurn): Binding {
+  return (name, method, input, onReply, key) => {
     let waiting = true;
-    void call(() => open(name), method, input).then((reply) => waiting && onReply(reply));
+    const reply = keepTurn(call(() => open(name), method, input, key));
+    void reply.then((settled) => waiting && onReply(settled));
     return () => {
       waiting = false;
     };
   };
+}
+
+function refuseOverload(error: unknown): Response {
+  if (!(error instanceof Overloaded)) throw error;
+  const headers = { "Retry-After": "1" };
+  return new Response(`the Worker is overloaded: ${error.message}\n`, { status: 503, headers });
 }
 
 export const goWorker: typeof api.goWorker = (handlers, open) => {
@@ -55,14 +78,15 @@ export const goWorker: typeof api.goWorker = (handlers, open) => {
   const wrapped = { ...handlers };
   for (const [event, handler] of Object.entries(handlers)) {
     if (!EVENTS.includes(event)) continue;
-    Reflect.set(
-      wrapped,
-      event,
-      (input: unknown, env: Parameters<typeof open>[0], ctx: object) => {
-        const binding = newBinding((name) => open(env, name));
+    const inTurn = (input: unknown, env: Parameters<typeof open>[0], ctx: object) => {
+      const start = (keepTurn: KeepTurn) => {
+        const binding = newBinding((name) => open(env, name), keepTurn);
         return handler.call(handlers, input, { ...env, [BINDING]: binding }, ctx);
-      },
-    );
+      };
+      // Only a request is refused, because nobody would repeat a cron trigger.
+      return turns.run(start, event === "fetch").catch(refuseOverload);
+    };
+    Reflect.set(wrapped, event, inTurn);
   }
   return wrapped;
 };

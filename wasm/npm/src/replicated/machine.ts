@@ -45,6 +45,10 @@ interface Saved {
   state?: unknown;
 }
 
+export function keyReused(key: string): TypeError {
+  return new TypeError(`the key ${JSON.stringify(key)} was used for another command`);
+}
+
 export function isFormat1(saved: Uint8Array): boolean {
   const start = '{"version":1,';
   return toText(saved.subarray(0, start.length)) === start;
@@ -123,7 +127,7 @@ export class Machine {
     if (!this.keys.has(key)) this.keys.set(key, [this.time, given, this.execute(command)]);
     const [, first, outcome] = this.keys.get(key)!;
     if (first === given) return outcome;
-    return failure(new TypeError(`the key ${JSON.stringify(key)} was used for another command`));
+    return failure(keyReused(key));
   }
 
   private execute(command: unknown): Outcome {

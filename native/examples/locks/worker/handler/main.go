@@ -25,7 +25,9 @@ func main() {
 			http.NotFound(w, r)
 			return
 		}
-		state, err := group.Do(r.Context(), locks.Command(verb, name, owner))
+		// A client that sends a key can repeat its request without executing the command twice.
+		key := r.Header.Get("Idempotency-Key")
+		state, err := group.DoWithKey(r.Context(), key, locks.Command(verb, name, owner))
 		respond(w, state, err)
 	})
 	http.HandleFunc("GET /lock/{name}", func(w http.ResponseWriter, r *http.Request) {
