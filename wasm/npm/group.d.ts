@@ -63,8 +63,8 @@ export abstract class Replicated<Command = unknown, Query = unknown> extends Bas
    */
   protected proposeAt(time: number, command: Command): void;
   /**
-   * Handles requests from `group` and from the other replicas. Do not forward outside requests to
-   * it.
+   * Handles requests from `group` and from the other replicas. It answers any other request with
+   * status 404.
    */
   fetch(request: Request): Promise<Response>;
 }

@@ -89,6 +89,10 @@ func TestWrappedDurableObjectSupportsAdminOperationsInWorkerd(t *testing.T) {
 	require.EqualValues(t, 1, invoke("propose", `"later"`))
 	d.waitUntil("the alarm", func() bool { return mustCall[int](d, "/peek") == 2 })
 
+	for _, method := range []string{"apply", "query", "save", "restore"} {
+		require.Contains(t, invoke("stub", `"`+method+`"`), "does not implement", method)
+	}
+
 	write(t, dir, "draw.js", `import { svg } from "`+packageName+`";
 		console.log(await svg(process.argv[2]));`)
 	picture := run(t, dir, "node", "draw.js", invoke("trace", "").(string))

@@ -4,7 +4,7 @@
 import { type GroupClient, group, Replicated } from "@synodlab/synod";
 
 interface Context {
-  exports: { Locks: { getByName(name: string): { peek(): Promise<number> } } };
+  exports: { Locks: { getByName(name: string): Record<string, (input?: unknown) => unknown> } };
 }
 
 class Counter extends Replicated<string> {
@@ -38,7 +38,12 @@ export const Locks = new Proxy(Counter, {
 export default {
   async fetch(request: Request, _env: object, { exports }: Context): Promise<Response> {
     const method = new URL(request.url).pathname.slice(1);
-    if (method === "peek") return Response.json(await exports.Locks.getByName("g/1").peek());
+    const stub = exports.Locks.getByName("g/1");
+    if (method === "peek") return Response.json(await stub.peek!());
+    if (method === "stub") {
+      const [name] = await request.json();
+      return Response.json(await Promise.resolve(stub[name]!(7)).then(() => "called", String));
+    }
     const client = group(exports.Locks, "g");
     const result = Reflect.apply(
       client[method as keyof GroupClient],

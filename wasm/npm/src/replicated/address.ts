@@ -8,6 +8,9 @@ import type { Namespace } from "./runtime";
 /** How long a replica works on a request before its caller should try again. */
 export const ATTEMPT_MS = 3000;
 
+/** The origin of all requests to an object. No browser can reach a Worker under this name. */
+export const ORIGIN = "https://replica.invalid";
+
 export type Fields = Record<string, string>;
 
 export class Address {
@@ -61,7 +64,7 @@ export class Address {
     const locationHint = paths[to]!.at(-1) ?? this.locations[to];
     const id = this.namespace.idFromName(objectName(this.name, to, paths[to]!));
     const stub = this.namespace.get(id, locationHint ? { locationHint } : {});
-    const response = await stub.fetch(`https://replica.invalid/${path}?${query}`, init);
+    const response = await stub.fetch(`${ORIGIN}/${path}?${query}`, init);
     // Every answer of a replica has this header, unless it opens a WebSocket.
     if (!response.ok || response.headers.has("Paths")) return response;
     await response.text();

@@ -29,6 +29,15 @@ function hideField(object: object, name: string, inherited: object): void {
   });
 }
 
+/**
+ * Keeps a stub from calling a method, which would bypass the log. RPC offers the methods of the
+ * prototype, unless the instance has a property of the same name.
+ */
+function hideFromStubs(object: object, name: string): void {
+  const value: unknown = Reflect.get(object, name);
+  Object.defineProperty(object, name, { configurable: true, writable: true, value });
+}
+
 export abstract class Replicated extends DurableObject implements Methods {
   static [ROOT] = true;
   private [DRIVER]: { ctx: ObjectState; open(query: URLSearchParams): Site; site?: Site };
@@ -53,6 +62,7 @@ export abstract class Replicated extends DurableObject implements Methods {
     Object.defineProperty(this, DRIVER, { enumerable: false });
     hideField(this, "ctx", state);
     hideField(this, "env", env);
+    for (const name of ["apply", "query", "save", "restore"]) hideFromStubs(this, name);
   }
 
   abstract apply(command: unknown, time: number, version: number): unknown;

@@ -206,3 +206,13 @@ for (const body of ["{}", '{"result":1}', "hello"])
     await assert.rejects(rig.group.read(), refusal);
     assert.match(await rig.problems(), refusal.message);
   });
+
+scenario("a forwarded request cannot reach the group's routes", V1, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  const stub = p.namespace.get(p.namespace.idFromName("g/0"));
+  for (const origin of ["https://example.com", "http://replica.invalid"])
+    for (const route of ["x?op=export&", "identity?", "peer?from=1&busy=true&"]) {
+      const response = await stub.fetch(`${origin}/${route}group=g&to=0`);
+      assert.equal(response.status, 404);
+    }
+});
