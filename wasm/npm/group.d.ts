@@ -134,8 +134,8 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
   trace(options?: { publicUrl?: string }): Promise<string>;
   /**
    * Returns a backup with every acknowledged command. With `from`, it reads the storage of that one
-   * replica instead, which needs no majority but may lack recent commands. It fails while the state
-   * cannot be saved.
+   * replica instead, which needs no majority but may lack recent commands. It fails if the group was
+   * never used, and while the state cannot be saved.
    */
   export(options?: { from?: number }): Promise<string>;
   /**

@@ -128,8 +128,14 @@ class SavesSet extends Listing1 {
   }
 }
 
-scenario("an empty group is healthy and can be backed up", SavesSet, async (rig, p) => {
-  await rig.expect([]);
-  await group(p.namespace, "copy").import(await rig.group.export());
-  assert.deepEqual(p.logs, []);
-});
+scenario(
+  "a group that was never used is healthy, but has no backup",
+  SavesSet,
+  async (rig, p) => {
+    await rig.expect([]);
+    await assert.rejects(rig.group.export(), { code: "refused", message: /group g has no data/ });
+    await rig.group.import(await backupAfter(rig, add("a")));
+    await group(p.namespace, "copy").import(await rig.group.export());
+    assert.deepEqual(p.logs, []);
+  },
+);
