@@ -214,7 +214,10 @@ export class Code {
     }
     try {
       if (version) return success(result);
-      return JSON.stringify({ result: unwrapJson(wrap(result, "result"), (p) => this.warn(p)) });
+      const parcel = wrap(result, "result");
+      // It is too late to refuse the call, and a caller can read both encodings.
+      if (parcel.lost && parcel.exact) return success(result);
+      return JSON.stringify({ result: unwrapJson(parcel, (p) => this.warn(p)) });
     } catch (error) {
       return failure(new TypeError(`${method} succeeded, but ${reason(error)}`));
     }

@@ -3,6 +3,7 @@
 
 import { reason } from "../error";
 import { decode, Encoder, encode } from "./codec";
+import { dropped } from "./digest";
 
 /** A value in each encoding that accepts it. A caller does not know which one the group uses. */
 export interface Parcel {
@@ -12,6 +13,8 @@ export interface Parcel {
   problem?: string | undefined;
   /** JSON cannot encode the value at all. */
   exactOnly?: boolean;
+  /** The path of a value whose contents JSON drops, such as a Set. */
+  lost?: string | undefined;
 }
 
 export function wrap(value: unknown, name: string): Parcel {
@@ -28,6 +31,8 @@ export function wrap(value: unknown, name: string): Parcel {
     if (!parcel.exact) throw new TypeError(parcel.problem);
     parcel.exactOnly = true;
   }
+  if (parcel.problem && parcel.json)
+    parcel.lost = dropped(value, JSON.parse(parcel.json), [name]);
   return parcel;
 }
 
@@ -38,6 +43,11 @@ export function unwrapExact({ exact, problem }: Parcel): unknown {
 
 export function unwrapJson(parcel: Parcel, warn: (problem: string) => void): unknown {
   if (parcel.exactOnly) throw new TypeError(`${parcel.problem}; give the class a version`);
+  if (parcel.lost)
+    throw new TypeError(
+      `JSON would drop the contents of ${parcel.lost}; use plain values, or give the class a ` +
+        "`static version`",
+    );
   if (parcel.problem) warn(parcel.problem);
   return parcel.json && JSON.parse(parcel.json);
 }

@@ -189,12 +189,38 @@ scenario("a restore that rebuilds Dates from JSON is accepted", Dates, async (ri
   assert.deepEqual(p.logs, []);
 });
 
-scenario("without a version, commands stay JSON and cause a warning", V0, async (rig, p) => {
-  await rig.group.propose(add(new Set([1])));
-  assert.match(p.logs.join(), /command.value is an instance of Set/);
+scenario("without a version, a call is refused if JSON would drop data", V0, async (rig) => {
+  const seat = new (class Seat {
+    tags = new Set([1]);
+  })();
+  const refusal = /^TypeError: JSON would drop the contents of \w+\.value.*`static version`/;
+  for (const value of [new Set([1]), [new Map([[1, 2]])], new ArrayBuffer(1), /a/, NaN, seat]) {
+    await assert.rejects(rig.group.propose(add(value)), refusal);
+    await assert.rejects(rig.group.read({ value }), refusal);
+  }
   await assert.rejects(rig.group.propose(add(1n)), /^TypeError: command.value is a BigInt/);
-  await rig.expect([{}]);
-  for (const node of NODES) assert.equal(rig.fact(node, "version"), 1);
+  await rig.expect([]);
+});
+
+scenario(
+  "without a version, a value that JSON only converts is a warning",
+  V0,
+  async (rig, p) => {
+    await rig.group.propose(add(new Date(1)));
+    assert.match(p.logs.join(), /command.value is an instance of Date/);
+    await rig.expect([new Date(1).toJSON()]);
+    for (const node of NODES) assert.equal(rig.fact(node, "version"), 1);
+  },
+);
+
+class ReturnsSet extends V0 {
+  override apply({ value }: Command) {
+    return new Set([value]);
+  }
+}
+
+scenario("without a version, a result keeps its contents", ReturnsSet, async (rig) => {
+  assert.deepEqual(await rig.group.propose(add("a")), new Set(["a"]));
 });
 
 for (const [value, path] of [
