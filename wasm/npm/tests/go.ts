@@ -161,7 +161,7 @@ scenario("a recovery accepts a new format only when told to", Plain, async (rig,
   await propose(rig, "b");
   const excerpt = /at byte 1, '\\x001\/0\/old;' became '\\x00pages=0;1\/0\/old;'/;
   assert.match(await rig.problems(), excerpt);
-  await assert.rejects(rig.group.recover(1, { acceptNewFormat: false }), excerpt);
+  await assert.rejects(rig.group.recover(1, { acceptNewFormat: false }), /stored snapshot, so/);
   await assert.rejects(rig.group.recover(1), /recover\(1, \{ acceptNewFormat: true \}\)/);
   await assert.rejects(rig.group.recover(1, { acceptNewFormat: "no" as never }), TypeError);
 
@@ -221,10 +221,13 @@ const CRASHES = { panic: "out of ink", exit: "code 3", block: "deadlock", recurs
 for (const [how, cause] of Object.entries(CRASHES)) {
   scenario(`Apply halts until it is corrected: ${how}`, Crashing, async (rig, platform) => {
     await saveOneCommand(rig);
-    const [slots, error] = [rig.snapshotSlots(), `Apply failed at slot 2: .*${cause}`];
+    const [slots, error] = [
+      rig.snapshotSlots(),
+      "Apply failed at slot 2, so the replica has halted",
+    ];
     assert.match(await propose(rig, how), RegExp(`^unknown: ${error}`));
     assert.match(await propose(rig, "later"), RegExp(`^refused: ${error}`));
-    assert.match(await rig.problems(), RegExp(error));
+    assert.match(await rig.problems(), RegExp(`Apply failed at slot 2: .*${cause}`));
     await assert.rejects(rig.group.export(), RegExp(error));
     await assert.rejects(rig.group.recover(0), RegExp(error));
     await platform.sleep(QUIET_MS);
@@ -238,7 +241,8 @@ for (const [how, cause] of Object.entries(CRASHES)) {
     await saveOneCommand(rig);
     await propose(rig, "b");
     const [bad, ...good] = await Promise.all([read(rig, how), read(rig), read(rig), read(rig)]);
-    assert.match(bad, RegExp(`the query failed: .*${cause}`));
+    assert.match(bad, /: the query failed; see the Worker's log for the cause$/);
+    assert.match(rig.platform.logs.join(), RegExp(`a query failed: .*${cause}`));
     for (const answer of good) assert.equal(answer, "1/0/old;2/0/b;");
     assert.ok((await duration(propose(rig, "c"))) < 2500);
     await expectJournal(rig, "1/0/old;2/0/b;3/0/c;");
@@ -249,7 +253,7 @@ scenario("a panic in Snapshot halts until it is corrected", Crashing, async (rig
   await saveOneCommand(rig);
   await propose(rig, "unsavable");
   assert.match(await rig.problems(), /Snapshot failed: panic: out of paper/);
-  assert.match(await read(rig), /out of paper/);
+  assert.match(await read(rig), /Snapshot failed, so the replica has halted/);
   assert.match(platform.logs.join(), /journal\/main\.go:\d+/);
   await platform.sleep(QUIET_MS);
   rig.deploy(Plain);
@@ -262,8 +266,9 @@ scenario("a failed Restore halts only the replicas that run it", Plain, async (r
   rig.deploy(Unrestorable, [0]);
   assert.equal(await propose(rig, "b"), "b");
   rig.deploy(Unrestorable);
-  assert.match(await read(rig), /: Restore failed: illegible/);
-  assert.match(await propose(rig, "c"), /^refused: .*illegible/);
+  assert.match(await read(rig), /: Restore failed; see status/);
+  assert.match(await propose(rig, "c"), /^refused: Restore failed; see status/);
+  assert.match(await rig.problems(), /: Restore failed: illegible/);
   await platform.sleep(QUIET_MS);
   rig.deploy(Plain);
   await expectJournal(rig, "1/0/old;2/0/b;");

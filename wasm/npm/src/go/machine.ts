@@ -72,8 +72,8 @@ class Machine implements Guest {
   needsReload = false;
   private reactor: Reactor | undefined;
   private slot = 0;
-  /** Why the state is gone. Until `restore` succeeds, every call fails with this message. */
-  private failure: string | undefined;
+  /** Why the state is gone. Until `restore` succeeds, every call fails with this error. */
+  private failure: Halt | undefined;
 
   constructor(private program: Program) {}
 
@@ -96,7 +96,9 @@ class Machine implements Guest {
       // error, or it would send the same query to the other replicas.
       this.halt("a query failed", error);
       this.needsReload = true;
-      throw new Error(`the query failed: ${reason(error)}`);
+      // The message of a panic may quote the state.
+      console.error(`synod: a query failed: ${reason(error)}`);
+      throw new Error("the query failed; see the Worker's log for the cause");
     }
   }
 
@@ -136,14 +138,14 @@ class Machine implements Guest {
   }
 
   private checkIntact(): void {
-    if (this.failure) throw new Halt(this.failure);
+    if (this.failure) throw this.failure;
   }
 
   /** Discards the state, which may be half changed. */
   private halt(what: string, error: unknown): Halt {
     this.reactor = undefined;
-    this.failure = `${what}: ${reason(error)}; the replica has halted until you deploy a fix`;
-    return new Halt(this.failure);
+    this.failure = new Halt(what, reason(error));
+    return this.failure;
   }
 }
 

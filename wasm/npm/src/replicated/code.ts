@@ -4,7 +4,7 @@ import type * as api from "@synodlab/synod";
 import { reason } from "../error";
 import { decode, encode, isPlainJson } from "./codec";
 import { difference, dropped } from "./digest";
-import { DEFERRED_UPDATE, GroupError } from "./errors";
+import { DEFERRED_UPDATE, GroupError, stateError } from "./errors";
 import { GUEST, type Guest, Halt } from "./guest";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
 
@@ -134,7 +134,7 @@ export class Code {
       synchronous("restore", this.user.restore(saved, version));
     } catch (error) {
       const method = this.guest ? "Restore" : `${this.statics.name}.restore`;
-      throw new GroupError("state", `${method} failed: ${reason(error)}`);
+      throw stateError(`${method} failed`, reason(error));
     }
   }
 
@@ -188,8 +188,9 @@ export class Code {
       return text;
     } catch (cause) {
       const hint = version ? "" : this.jsonHint();
-      const message = `the state cannot be saved: ${reason(cause)}${hint}`;
-      throw Object.assign(new GroupError("state", message), { cause });
+      throw Object.assign(stateError("the state cannot be saved", reason(cause) + hint), {
+        cause,
+      });
     }
   }
 

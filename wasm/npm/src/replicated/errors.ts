@@ -18,6 +18,26 @@ export class GroupError extends Error implements api.GroupError {
   }
 }
 
+/**
+ * An error whose message may quote the state, as a key in a path or the error of a user's `restore`
+ * can. That message is only for the log and `status()`. A caller gets the summary, because a Worker
+ * may pass its errors on to strangers.
+ */
+export class SensitiveError extends GroupError {
+  constructor(
+    code: GroupError["code"],
+    message: string,
+    readonly summary: string,
+  ) {
+    super(code, message);
+  }
+}
+
+/** Returns the error of a state that the class cannot handle. */
+export function stateError(summary: string, details: string): SensitiveError {
+  return new SensitiveError("state", `${summary}: ${details}`, summary);
+}
+
 export interface Advice {
   /** The group's time. The replica did not accept the command, because of its timestamp. */
   time?: number;
@@ -75,7 +95,11 @@ export function foreignAnswer(node: number): GroupError {
 
 export function toResponse(error: GroupError | Retry, headers: Record<string, string>): Response {
   const Refusal = JSON.stringify(error instanceof Retry ? error.advice : { code: error.code });
-  return new Response(error.message, { status: 503, headers: { ...headers, Refusal } });
+  const text =
+    error instanceof SensitiveError
+      ? `${error.summary}; see status() or the Worker's log for the cause`
+      : error.message;
+  return new Response(text, { status: 503, headers: { ...headers, Refusal } });
 }
 
 /** Returns the body of a replica's response, or throws the error that it reports. */

@@ -1,7 +1,7 @@
 // The hooks for a class whose state lives in another program, such as a Go machine. That program
 // can crash, and its instances are expensive. The package does not export these hooks.
 
-import { GroupError } from "./errors";
+import { SensitiveError } from "./errors";
 
 /** The property of a Replicated object that holds its Guest. */
 export const GUEST = Symbol("guest");
@@ -22,9 +22,10 @@ export interface Guest {
 }
 
 /** Unlike other errors of `apply` and `query`, this one is no outcome: the state is unusable. */
-export class Halt extends GroupError {
-  constructor(message: string) {
-    super("state", message);
+export class Halt extends SensitiveError {
+  constructor(what: string, cause: string) {
+    const effect = "the replica has halted until you deploy a fix";
+    super("state", `${what}: ${cause}; ${effect}`, `${what}, so ${effect}`);
   }
 }
 

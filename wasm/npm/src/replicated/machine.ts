@@ -7,7 +7,7 @@ import type { Code } from "./code";
 import { decode, revive } from "./codec";
 import { digest } from "./digest";
 import { type Action, type Entry, type Id, newerPackage, REMEMBER_MS } from "./entry";
-import { GroupError, outdated } from "./errors";
+import { outdated, stateError } from "./errors";
 import { failure, isFailure, type Outcome, success } from "./outcome";
 import { toBytes, toText } from "./parts";
 import { type Paths, UNMOVED } from "./places";
@@ -221,7 +221,7 @@ export class Machine {
     try {
       return digest([this.code.save(this.version), this.ledger.timers]);
     } catch (error) {
-      throw new GroupError("state", `the state cannot be saved: ${reason(error)}`);
+      throw stateError("the state cannot be saved", reason(error));
     }
   }
 

@@ -79,6 +79,11 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   const disputed = state.audit.problems.length > 0;
   member.links.refusals.forEach(note);
   state.problems.forEach(note);
+  try {
+    state.retestRefusedRise();
+  } catch (error) {
+    note(error);
+  }
   if (disputed) explainDifference(site).forEach(note);
   if (state.logFullError) note(state.logFullError);
   // A replica that reaches a majority gets its vote without help.

@@ -4,7 +4,7 @@
 import { openShared, type SharedReplica } from "../pool";
 import type { Code } from "./code";
 import { checkEntry, readEntry } from "./entry";
-import { GroupError } from "./errors";
+import { SensitiveError } from "./errors";
 import { CORE_CONFIG, ELECTION_MS } from "./log";
 import { isFormat1, Machine } from "./machine";
 import { fromBase64, pack, unpack } from "./parts";
@@ -40,6 +40,8 @@ export function salvage(store: Store, code: Code, votes: string[], last = Infini
   return machine;
 }
 
+const NOT_REPRODUCED = "the deployed Restore and Snapshot do not reproduce the stored snapshot";
+
 /**
  * Shows how a `spare` guest changes the stored snapshot merely by restoring and saving it. Its own
  * round trip cannot show this, because a snapshot that omits data omits it both times.
@@ -50,7 +52,7 @@ export function snapshotProblem(store: Store, spare: Code): string | undefined {
   const [, saved] = unpack(snapshot.bytes);
   const change = new Machine(spare).changeAfterRestore(saved!);
   if (!change) return undefined;
-  return `the deployed Restore and Snapshot do not reproduce the stored snapshot (${change})`;
+  return `${NOT_REPRODUCED} (${change})`;
 }
 
 /** Throws if a guest changes the stored snapshot, which may be the last good copy. */
@@ -58,12 +60,11 @@ export function checkKeepsSnapshot(store: Store, code: Code, node: number): void
   // For a class in JavaScript, a recovery is the documented way to accept a new form of the state.
   const problem = code.guest && snapshotProblem(store, code.spare());
   if (!problem) return;
-  throw new GroupError(
-    "refused",
-    `${problem}, so a recovery could erase data; roll back, or import export({ from: ${node} }) ` +
-      "into a new group and check that copy; if it has all your data, call " +
-      `recover(${node}, { acceptNewFormat: true }), which cannot be undone`,
-  );
+  const advice =
+    `so a recovery could erase data; roll back, or import export({ from: ${node} }) ` +
+    "into a new group and check that copy; if it has all your data, call " +
+    `recover(${node}, { acceptNewFormat: true }), which cannot be undone`;
+  throw new SensitiveError("refused", `${problem}, ${advice}`, `${NOT_REPRODUCED}, ${advice}`);
 }
 
 /**

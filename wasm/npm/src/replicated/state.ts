@@ -12,7 +12,7 @@ import { Audit } from "./audit";
 import type { Code } from "./code";
 import { Unstorable } from "./codec";
 import { type Entry, readEntry } from "./entry";
-import { GroupError } from "./errors";
+import { GroupError, SensitiveError, stateError } from "./errors";
 import { isFormat1, Machine } from "./machine";
 import { unpack } from "./parts";
 import { NODES } from "./places";
@@ -43,7 +43,7 @@ function sizeOf(records: Uint8Array[]): number {
 }
 
 function cannotRise(version: number, problem: string): GroupError {
-  return new GroupError("state", `the version cannot rise to ${version}: ${problem}`);
+  return stateError(`the version cannot rise to ${version}`, problem);
 }
 
 export class State {
@@ -66,6 +66,7 @@ export class State {
   private snapshotBytes = 0;
   /** The state at the latest check and the entries after it, if they should become a snapshot. */
   private candidate: Uint8Array[] | undefined;
+  private refusedVersion = 0;
   private rehearsal: { of: string; initial?: string | undefined; problem?: string } | undefined;
 
   constructor(
@@ -86,7 +87,8 @@ export class State {
   get logFullError(): GroupError | undefined {
     if (this.logBytes <= this.snapshotBytes + FULL_LOG_BYTES) return undefined;
     const [cause = "no two replicas have confirmed the state; see status()"] = this.problems;
-    return new GroupError("state", `the log is full and must be kept, because ${cause}`);
+    const summary = "the log is full and must be kept";
+    return new SensitiveError("state", `${summary}, because ${cause}`, summary);
   }
 
   get jsonWarning(): string | undefined {
@@ -185,9 +187,15 @@ export class State {
       }
     }
     const { initial, problem } = this.rehearsal;
-    if (problem && !(entry && this.canSaveAfter(entry, version)))
-      throw cannotRise(version, problem);
-    return initial;
+    if (!problem || (entry && this.canSaveAfter(entry, version))) return initial;
+    this.refusedVersion = version;
+    throw cannotRise(version, problem);
+  }
+
+  /** Repeats the test of a rise that was refused, and throws if it still fails. */
+  retestRefusedRise(): void {
+    if (this.refusedVersion > this.machine.version && !this.halted)
+      this.rehearse(this.refusedVersion);
   }
 
   /** Reports whether a check is due after `idleMs` without a call. */

@@ -99,7 +99,9 @@ export class Callers {
       const { name, code } = Object(error);
       if (name === "UnavailableError") return undefined;
       if (name === "GroupError" && code === "outdated" && this.mayBeOutdated) return undefined;
-      if (name === "GroupError") this.history.fail(`a call failed: ${reason(error)}`);
+      // The error leaves out whatever may quote the state, and the replica has logged that.
+      const log = code === "state" ? `\n${this.platform.logs.slice(-3).join("\n")}` : "";
+      if (name === "GroupError") this.history.fail(`a call failed: ${reason(error)}${log}`);
       return { error: reason(error) };
     }
   }

@@ -33,7 +33,8 @@ scenario("an import survives a class that cannot restore it", V1, async (rig, p)
   await rig.group.import(await backupAfter(rig, add("a")));
   await p.sleep(QUIET_MS);
   rig.deploy(ForgetsOldForm);
-  await assert.rejects(rig.group.read(), { code: "state", message: /unknown form/ });
+  await assert.rejects(rig.group.read(), { code: "state", message: /restore failed/ });
+  assert.match(await rig.problems(), /unknown form/);
   rig.deploy(V1);
   await rig.expect(["a"]);
 });

@@ -265,8 +265,8 @@ if (SOAK)
     await rig.problems();
     await rig.group.propose(add("a"));
     rig.deploy(changed(V1), [0]);
-    await assert.rejects(rig.fillLog(300), { code: "state", message: /log is full.*differs/ });
-    assert.match(await rig.problems(), /log is full/);
+    await assert.rejects(rig.fillLog(300), { code: "state", message: /log is full/ });
+    assert.match(await rig.problems(), /log is full.*differs/);
     rig.deploy(V1);
     await acceptRepair(rig, ["a", "a"]);
     await rig.group.propose(add("b"));

@@ -2,11 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { GroupError } from "@synodlab/synod";
 import { readBackup, writeBackup } from "../../src/replicated/backup";
 import { decode, encode } from "../../src/replicated/codec";
 import { difference, digest } from "../../src/replicated/digest";
 import { Random } from "../../src/testing/random";
-import { add, type Command, NODES, QUIET_MS, SOAK, scenario, V0, V1 } from "./fixtures";
+import { add, type Command, NODES, QUIET_MS, SOAK, scenario, V0, V1, V2 } from "./fixtures";
 
 const VALUES: unknown[] = [
   ...[undefined, null, true, -0, 1.5, Number.NaN, Number.NEGATIVE_INFINITY, -(2n ** 70n)],
@@ -121,7 +122,7 @@ scenario(
   async (rig, p) => {
     await rig.group.propose(add(JSON.parse("[".repeat(255) + "]".repeat(255))));
     assert.match(await rig.problems(), /cannot be saved.*depth above 256/);
-    await assert.rejects(rig.group.export(), { code: "state", message: /depth above 256/ });
+    await assert.rejects(rig.group.export(), { code: "state", message: /cannot be saved/ });
     await rig.fillLog();
     await rig.group.propose({ op: "pop" });
     await p.sleep(QUIET_MS);
@@ -273,11 +274,47 @@ class ExactIfNeeded extends Exact {
 for (const Fixed of [Rebuilding, Exact, ExactIfNeeded])
   scenario(`deploying ${Fixed.name} rescues a group with a full log`, Endless, async (rig, p) => {
     await rig.group.propose(add(0));
-    await assert.rejects(rig.fillLog(300), { code: "state", message: /is full.*state\[0\]/ });
+    await assert.rejects(rig.fillLog(300), { code: "state", message: /is full/ });
+    assert.match(await rig.problems(), /is full.*state\[0\]/);
     rig.deploy(Fixed);
     for (const count of [2, 3]) assert.equal(await rig.via(0).propose(add(0)), count);
     await p.sleep(QUIET_MS);
     assert.ok(rig.snapshotSlots().every(Boolean));
     for (const node of NODES) assert.equal(await rig.via(node).read(), 3);
     assert.equal(await rig.problems(), "");
+  });
+
+const SECRET = "alice@example.org";
+
+class NamesAKey extends V2 {
+  override save() {
+    return { [SECRET]: this.items };
+  }
+  override restore(saved: unknown): void {
+    if (Array.isArray(saved)) this.items = saved;
+  }
+}
+
+class QuotesItsInput extends V1 {
+  override restore(saved: unknown): void {
+    throw new Error(`cannot read ${saved}`);
+  }
+}
+
+for (const Faulty of [NamesAKey, QuotesItsInput])
+  scenario(`only status() and the log quote the state: ${Faulty.name}`, V1, async (rig, p) => {
+    await rig.group.propose(add(SECRET));
+    await p.sleep(QUIET_MS);
+    rig.deploy(Faulty);
+    const { group } = rig;
+    for (const call of [
+      () => group.export(),
+      () => group.recover(0),
+      () => group.propose(add(1)),
+    ])
+      await assert.rejects(call(), ({ code, message }: GroupError) => {
+        return code === "state" && !message.includes(SECRET) && message.includes("see status()");
+      });
+    assert.ok((await rig.problems()).includes(SECRET));
+    assert.ok(p.logs.join().includes(SECRET));
   });
