@@ -24,7 +24,8 @@ export abstract class Replicated<Command = unknown, Query = unknown> extends Bas
   /**
    * Executes a command. It runs on every replica, so it must be synchronous and depend only on the
    * state and its arguments. `time` is in milliseconds since 1970. `version` is the version that
-   * was in effect for this command. Neither ever decreases.
+   * was in effect for this command. Neither ever decreases. During the call, the global clock
+   * returns `time`, and random numbers come from a seed in the log.
    *
    * `time` comes from the clock of the replica that received the command. In a class without a
    * version, it comes from the caller, and is corrected if it is more than 2 s off. That takes a

@@ -105,4 +105,10 @@ func TestWrappedDurableObjectSupportsAdminOperationsInWorkerd(t *testing.T) {
 	require.EqualValues(t, 3, invoke("propose", `"now"`))
 	invoke("destroy", "")
 	require.EqualValues(t, 1, invoke("propose", `"now"`))
+
+	// The runtime lets the package replace its clock and its random numbers.
+	drawn := invoke("propose", `"draw"`)
+	d.kill()
+	d.start()
+	require.Equal(t, drawn, invoke("read", ""))
 }

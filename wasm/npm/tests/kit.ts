@@ -68,13 +68,24 @@ void test("a vote sent before it is durable causes a reproducible failure", asyn
   assert.deepEqual([again.message, again.steps], [found.message, found.steps]);
 });
 
-void test("a command that reads the clock is reported", async () => {
-  class Clock extends Counter {
+void test("a command that depends on something outside the log is reported", async () => {
+  let calls = 0;
+  class Impure extends Counter {
     override apply(): number {
-      return super.apply(Date.now());
+      return super.apply(++calls);
     }
   }
-  assert.match((await failure({ class: Clock })).message, /disagree: outcome/);
+  assert.match((await failure({ class: Impure })).message, /disagree: outcome/);
+});
+
+void test("a command may use the clock and random numbers", async () => {
+  class Lottery extends Counter {
+    override apply(amount: number): number {
+      if (amount) this.proposeAt(Date.now() + 1000 * Math.random(), 0);
+      return super.apply(Math.random() + new Date().getMilliseconds());
+    }
+  }
+  await simulate({ class: Lottery, command, deploy: { class: Lottery, command }, runs: 1 });
 });
 
 void test("a field that save omits is reported", async () => {

@@ -11,10 +11,20 @@ class Counter extends Replicated<string> {
   static version = 1;
   total = 0;
 
-  apply(command: string, time: number): number {
+  apply(command: string, time: number): unknown {
+    if (command === "draw") {
+      this.total = Math.random() + Number.parseInt(crypto.randomUUID(), 16);
+      this.total +=
+        crypto.getRandomValues(new Uint32Array(1))[0]! + Date.now() + performance.now();
+      return new Date().getTime() === time && this.total;
+    }
     // The group is asleep by then, so only an alarm can run the command.
     if (command === "later") this.proposeAt(time + 4500, "now");
     return ++this.total;
+  }
+
+  override query(): number {
+    return this.total;
   }
 
   save(): number {

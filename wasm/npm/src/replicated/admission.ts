@@ -40,7 +40,8 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
   const { code, machine } = state;
   // The peers' versions matter if this class cannot recognize new commands, or may cause a rise.
   const needsPeers = code.version > (code.hasVersionOf ? machine.version : 0);
-  if (needsPeers && !peers.doneWaiting) return undefined;
+  // So does their support for seeds, until that is known.
+  if ((needsPeers || !state.usesSeeds) && !peers.doneWaiting) return undefined;
   // The command may be new. This class would then log it under the old version, where the old and
   // the new class would execute it differently. Without versionOf, only the newer can tell.
   const [node] = peers.supporting(code.version + 1);
@@ -65,7 +66,8 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
   if (action && !version) throw new GroupError("refused", ALREADY_USED);
   if (!version) unwrapJson(value, (problem) => code.warn(problem));
   // An action leaves the time alone, so that the timers in a backup run at their own times.
-  const header = { id, at, time: action ? 0 : Date.now(), version, key, action };
+  const time = action ? 0 : Date.now();
+  const header = { id, at, time, version, seed: state.nextSeed(), key, action };
   const command = version ? value.exact : value.json;
   const entry = writeEntry(header, command);
   const initial = state.rehearse(version, action ? undefined : entry);

@@ -92,7 +92,8 @@ export class Chores {
       }
     }
     const [id, time]: [Id, number] = [[randomId(), 0], Date.now()];
-    const entry = writeEntry({ id, at: time, time, version, action: { kind: "tick" } });
+    const seed = state.nextSeed();
+    const entry = writeEntry({ id, at: time, time, version, seed, action: { kind: "tick" } });
     return [{ kind: "forward", id, chore: true }, entry];
   }
 }

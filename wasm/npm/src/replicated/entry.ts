@@ -1,6 +1,6 @@
 // The formats of log entries.
 //
-// Format 1 is the JSON of {id, at, initial, command}. A group uses it at version 0, which is until
+// Format 1 is the JSON of {id, at, seed, initial, command}. A group uses it at version 0, which is until
 // its class declares a version and a command needs that version.
 //
 // Format 2 is the digit 2, the JSON of an Entry without its command, a newline, and the command in
@@ -38,6 +38,8 @@ export interface Entry {
   time: number;
   /** The version of the class that is in effect from this entry on. */
   version: number;
+  /** The source of the random numbers in `apply`. See seeded.ts. */
+  seed?: string | undefined;
   key?: string | undefined;
   action?: Action | undefined;
   command?: unknown;
@@ -58,9 +60,9 @@ export function checkSize(bytes: Uint8Array): Uint8Array {
 }
 
 export function writeEntry(header: Omit<Entry, "command">, command?: string): Uint8Array {
-  const { id, at, version, initial } = header;
+  const { id, at, version, seed, initial } = header;
   if (version) return checkSize(toBytes(`2${JSON.stringify(header)}\n${command ?? null}`));
-  const fields = JSON.stringify({ id, at, initial });
+  const fields = JSON.stringify({ id, at, seed, initial });
   return checkSize(toBytes(command ? `${fields.slice(0, -1)},"command":${command}}` : fields));
 }
 

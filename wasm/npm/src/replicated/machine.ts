@@ -11,6 +11,7 @@ import { outdated, stateError } from "./errors";
 import { failure, isFailure, type Outcome, success } from "./outcome";
 import { toBytes, toText } from "./parts";
 import { type Paths, UNMOVED } from "./places";
+import { Stream, withSeed } from "./seeded";
 import { type Timer, withTimers } from "./timers";
 
 const KEY_MS = 10 * 60_000;
@@ -69,6 +70,8 @@ export class Machine {
   savedSize = 0;
   private done = new Map<string, [at: number, Outcome]>();
   private keys = new Map<string, KeyUse>();
+  /** The random bytes of the entry that is being applied. */
+  private stream: Stream | undefined;
 
   constructor(private code: Code) {}
 
@@ -93,10 +96,11 @@ export class Machine {
 
   /** Executes an entry. If the class is too old for it, this throws and changes nothing. */
   apply(entry: Entry): void {
-    const { id, at, time, version, action } = entry;
+    const { id, at, time, version, seed, action } = entry;
     if (version > this.code.version) throw outdated(version, this.code.version);
     // This entry was overtaken by a rise. Newer code will propose its command again.
     if (version < this.version) return;
+    this.stream = seed ? new Stream(seed) : undefined;
     this.advance(time);
     this.ledger.version = version;
     // Skip duplicates, and also expired commands, which may have been executed and then forgotten.
@@ -133,7 +137,8 @@ export class Machine {
   private execute(command: unknown): Outcome {
     const { ledger, time, version } = this;
     ledger.used = true;
-    const apply = () => this.code.apply(command, time, version);
+    const apply = () =>
+      withSeed(this.stream, time, () => this.code.apply(command, time, version));
     if (!version) return apply();
     const outcome = withTimers(ledger.timers, time, apply);
     if (isFailure(outcome)) ledger.failures++;

@@ -26,6 +26,12 @@ export class Peers {
     return this.heard.size === NODES.length - 1 || Date.now() - this.waitingSince >= WAIT_MS;
   }
 
+  /** Whether both peers understand seeds, or one of them has seen that all replicas do. */
+  get allowSeeds(): boolean {
+    const support = NODES.flatMap((node) => this.flags(node)?.seeds ?? []);
+    return support.length === NODES.length - 1 || support.includes("used");
+  }
+
   /** Returns the peers that send digests, or will do so once they have reached `version`. */
   sendingDigests(version: number): number[] {
     const able = version ? this.supporting(version) : [];

@@ -200,10 +200,12 @@ export class Site implements Home {
   private async join(hint: Paths): Promise<void> {
     await loadPool();
     if (this.store.get("founders")) return;
-    const [founders, paths] = await findGroup(this.address.with(new Places(hint)), this.node);
+    const address = this.address.with(new Places(hint));
+    const { founders, paths, usesSeeds } = await findGroup(address, this.node);
     // A recovery or a destruction may have begun, or even finished, in the meantime.
     this.checkInService();
     if (!this.store.get("founders")) this.store.set("founders", founders);
+    if (usesSeeds) this.store.set("usesSeeds", true);
     this.places.learn(paths);
   }
 

@@ -17,6 +17,7 @@ import { isFormat1, Machine } from "./machine";
 import { unpack } from "./parts";
 import { NODES } from "./places";
 import { salvage } from "./seed";
+import { newSeed } from "./seeded";
 import type { Store } from "./store";
 import { type Slot, slotsOf } from "./wire";
 
@@ -55,6 +56,8 @@ export class State {
   /** Why the class cannot continue. The replica still votes and keeps its log. */
   halted: GroupError | undefined;
   unsavable: GroupError | undefined;
+  /** Whether new entries get a seed. This stays true, or an outage would bring back the real clock. */
+  usesSeeds: boolean;
   /** The latest check, and the size of the commands after it. */
   checked = { slot: 0, version: 0 };
   private uncheckedBytes = 0;
@@ -75,6 +78,7 @@ export class State {
   ) {
     this.machine = new Machine(code);
     this.audit = new Audit(store, code, this.machine);
+    this.usesSeeds = store.get("usesSeeds") ?? false;
     const saved = store.snapshot();
     if (saved) this.load(saved.slot, saved.bytes);
   }
@@ -117,6 +121,15 @@ export class State {
   get problems(): string[] {
     const errors = [this.halted, this.unsavable].flatMap((error) => error?.message ?? []);
     return [...errors, ...this.audit.problems, ...(this.jsonWarning ? [this.jsonWarning] : [])];
+  }
+
+  startUsingSeeds(): void {
+    this.usesSeeds ||= this.store.set("usesSeeds", true);
+  }
+
+  /** Returns the seed for a new entry. A guest gets none, because it has its own runtime. */
+  nextSeed(): string | undefined {
+    return this.usesSeeds && !this.code.guest ? newSeed() : undefined;
   }
 
   /** Replaces the state with a snapshot. */

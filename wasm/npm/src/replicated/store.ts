@@ -46,6 +46,8 @@ interface Facts {
   paths: Paths;
   /** The location hints that the callers give. */
   locations: string[];
+  /** All three replicas have been seen to understand the seeds in entries. */
+  usesSeeds: boolean;
   check: Check;
   /** The number of commands that had failed up to a slot. */
   failures: { slot: number; count: number };
@@ -97,15 +99,17 @@ export class Store {
     if (this.format === 1) this.format = this.set("version", 2);
   }
 
-  /** Deletes everything but the addresses. The votes are gone, so the disk ID must be a new one. */
+  /** Deletes the replica's data. The votes are gone, so the disk ID must be a new one. */
   reset(disk: string): void {
     const [paths, locations] = [this.get("paths"), this.get("locations")];
+    const usesSeeds = this.get("usesSeeds");
     for (const table of ["facts", "log", "snapshot"]) this.sql.exec(`DELETE FROM synod_${table}`);
     this.tail = undefined;
     this.format = this.set("version", paths ? 2 : 1);
     this.disk = this.set("disk", disk);
     if (paths) this.set("paths", paths);
     if (locations) this.set("locations", locations);
+    if (usesSeeds) this.set("usesSeeds", usesSeeds);
   }
 
   /**

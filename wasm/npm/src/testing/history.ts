@@ -2,6 +2,7 @@
 // executes a position defines it. Every other execution, and every answer, is checked against that.
 
 import { inspect, isDeepStrictEqual } from "node:util";
+import type { Stream } from "../replicated/seeded";
 import type { Scheduler } from "./scheduler";
 
 export type Outcome = { result: unknown } | { error: string };
@@ -11,6 +12,8 @@ export interface Execution {
   command: unknown;
   time: number;
   version: number;
+  /** The random bytes that the command could use. */
+  stream: Stream | undefined;
   outcome: Outcome;
 }
 

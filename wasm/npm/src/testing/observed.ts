@@ -3,6 +3,7 @@
 
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
+import { currentStream, Stream, withSeed } from "../replicated/seeded";
 import { type History, type Outcome, show } from "./history";
 import type { Code } from "./object";
 
@@ -46,9 +47,10 @@ export function observed(
       override proposeAt(): void {} // the history includes the commands of timers
     })(...context);
     object.restore(...structuredClone(history.origin!));
-    for (const { command, time, version } of history.sinceOrigin(position)) {
+    for (const { command, time, version, stream } of history.sinceOrigin(position)) {
+      const copy = stream && new Stream(stream.seed, stream.position);
       try {
-        object.apply(structuredClone(command), time, version);
+        withSeed(copy, time, () => object.apply(structuredClone(command), time, version));
       } catch {
         // A command may fail, and keeps its changes.
       }
@@ -73,6 +75,7 @@ export function observed(
     override apply(call: Call, time: number, version: number): unknown {
       if (this.#inside) return super.apply(call, time, version);
       const command = structuredClone(call.value);
+      const stream = currentStream();
       this.#pristine = false;
       this.#position++;
       this.#timers = 0;
@@ -89,7 +92,7 @@ export function observed(
           history.scheduler.actor.whenDurable(() => {
             history.executed(
               position,
-              { id: call.id, command, time, version, outcome },
+              { id: call.id, command, time, version, stream, outcome },
               Base,
               state,
             );
