@@ -16,8 +16,8 @@ type Machine interface {
 	// Apply executes a command and returns its result. It must be deterministic, must accept any
 	// bytes, and may keep command.
 	//
-	// The slot increases with each command, so it can serve as a fencing token. It is saved with
-	// the state, so a group that you restore from a backup repeats the slots after that backup.
+	// The slot increases with each command, so it can serve as a fencing token. After an import or
+	// a recovery, it resumes at a number that is taken from the clock, and needs up to 53 bits.
 	Apply(slot uint64, command []byte) (result []byte)
 	// Snapshot returns the whole state. Equal states must give equal bytes, because the replicas
 	// compare them. Package rsm does not require that, so test it with [CheckSnapshots].

@@ -54,11 +54,12 @@ func newGoLockHost(t *testing.T) *durableHost {
 	return newDurableHost(t, filepath.Join(dir, "worker.js"), "LOCKS")
 }
 
-// requireFilledGoLocks checks that a group holds the result of "/fill", and continues its tokens.
-func requireFilledGoLocks(t *testing.T, d *durableHost) {
+// requireFilledGoLocks checks that a group holds the result of "/fill", and that its next token
+// matches a pattern.
+func requireFilledGoLocks(t *testing.T, d *durableHost, nextToken string) {
 	require.Equal(t, "held by alice with token 1", mustCall[string](d, "/first"))
 	require.Equal(t, "held by alice with token 25", mustCall[string](d, "/last"))
-	require.Equal(t, "held by alice with token 26", mustCall[string](d, "/add"))
+	require.Regexp(t, "^held by alice with token "+nextToken+"$", mustCall[string](d, "/add"))
 	// A status has a time limit, which a busy machine may miss.
 	d.waitUntil("a healthy group", func() bool {
 		return len(mustCall[[]string](d, "/problems")) == 0
@@ -72,7 +73,7 @@ func TestGoMachineRestoresStateStoredByEarlierReleases(t *testing.T) {
 		d.kill()
 		testenv.Unpack(t, fmt.Sprintf(releasedGoStorage, commit), filepath.Join(d.dir, "storage"))
 		d.start()
-		requireFilledGoLocks(t, d)
+		requireFilledGoLocks(t, d, "26")
 	})
 }
 
@@ -83,7 +84,7 @@ func TestGoMachineImportsBackupsOfEarlierReleases(t *testing.T) {
 		backup := testenv.ReadFile(t, fmt.Sprintf(releasedGoBackup, commit))
 		_, err := call[any](d, "/import", string(backup))
 		require.NoError(t, err)
-		requireFilledGoLocks(t, d)
+		requireFilledGoLocks(t, d, `\d{16}`)
 	})
 }
 

@@ -34,8 +34,12 @@ async function call(
 const propose = (rig: Rig, command: string) => call(rig.group, "propose", command);
 const read = (rig: Rig, query = "") => call(rig.group, "read", query);
 
+/** In `text`, a star stands for a slot that follows an import or a recovery. */
 async function expectJournal(rig: Rig, text: string): Promise<void> {
-  for (const node of NODES) assert.equal(await call(rig.via(node), "read", ""), text);
+  for (const node of NODES) {
+    const journal = await call(rig.via(node), "read", "");
+    assert.equal(journal.replace(/\d{16}\//g, "*/"), text);
+  }
   assert.equal(await rig.problems(), "");
 }
 
@@ -72,7 +76,7 @@ scenario("a slow leader hands over", Plain, async (rig, platform) => {
   assert.ok(finalMs < 300, `a call took ${finalMs} ms`);
 });
 
-scenario("the slot survives a recovery and a move", Plain, async (rig) => {
+scenario("the journal survives a recovery and a move", Plain, async (rig) => {
   await saveOneCommand(rig);
   await propose(rig, "b");
   await rig.problems();
@@ -83,22 +87,57 @@ scenario("the slot survives a recovery and a move", Plain, async (rig) => {
   await propose(rig, "c");
   await rig.group.move(0, "oc");
   await propose(rig, "d");
-  await expectJournal(rig, "1/0/old;2/0/b;3/0/c;4/0/d;");
+  await expectJournal(rig, "1/0/old;2/0/b;*/0/c;*/0/d;");
 });
 
+scenario("an import continues at the code's version", Plain, async (rig) => {
+  await propose(rig, "a");
+  const backup = await rig.group.export();
+  await propose(rig, "b");
+  await rig.group.destroy();
+  rig.deploy(Versioned);
+  await rig.group.import(backup);
+  assert.equal(await read(rig, "version"), "1");
+  await propose(rig, "old");
+  await expectJournal(rig, "1/0/a;*/1/old;");
+});
+
+/** Executes a command, and returns its slot. */
+async function nextSlot(client: Group): Promise<number> {
+  await call(client, "propose", "a");
+  return Number(/(\d+)\/0\/a;$/.exec(await call(client, "read", ""))![1]);
+}
+
 scenario(
-  "an import continues at the backup's slot and the code's version",
+  "slots keep rising through imports and a lossy recovery",
   Plain,
-  async (rig) => {
-    await propose(rig, "a");
+  async (rig, platform) => {
+    let highest = 0;
+    const expectRise = async (client: Group) => {
+      const slot = await nextSlot(client);
+      assert.ok(slot > highest, `slot ${slot} follows ${highest}`);
+      highest = slot;
+    };
+    await expectRise(rig.group);
     const backup = await rig.group.export();
-    await propose(rig, "b");
-    await rig.group.destroy();
-    rig.deploy(Versioned);
-    await rig.group.import(backup);
-    assert.equal(await read(rig, "version"), "1");
-    await propose(rig, "old");
-    await expectJournal(rig, "1/0/a;2/1/old;");
+    await expectRise(rig.group);
+
+    for (const name of ["first", "second"]) {
+      const copy = group(platform.namespace, name);
+      await copy.import(backup);
+      await copy.import(backup); // as after a lost answer
+      await expectRise(copy);
+      await expectRise(copy);
+    }
+
+    await rig.group.recover(0);
+    platform.network.isolate("g/2");
+    rig.object(2).evict();
+    await expectRise(rig.group);
+    for (const node of [0, 1]) rig.object(node).wipe();
+    platform.network.heal();
+    await rig.group.recover(2);
+    await expectRise(rig.group);
   },
 );
 
@@ -171,7 +210,7 @@ scenario("a recovery accepts a new format only when told to", Plain, async (rig,
   await rig.group.recover(1, ACCEPT);
   await propose(rig, "c");
   await platform.sleep(QUIET_MS);
-  await expectJournal(rig, "1/0/old;2/0/b;3/0/c;");
+  await expectJournal(rig, "1/0/old;2/0/b;*/0/c;");
   assert.ok(await rig.group.export());
   rig.deploy(load("omitting"));
   await assert.rejects(rig.group.recover(1), /could erase data/);

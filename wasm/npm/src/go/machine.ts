@@ -1,6 +1,6 @@
 // Makes a Replicated class from a Go state machine.
 //
-// The saved state is {slot, snapshot}: the number of commands so far, and the bytes that Snapshot
+// The saved state is {slot, snapshot}: the slot of the last command, and the bytes that Snapshot
 // wrote. The log's own slots would not do as fencing tokens, because `recover` restarts them.
 //
 // The class's versions are the machine's plus one. Version 0 is an ordinary version in Go, whereas
@@ -15,6 +15,7 @@ import { GUEST, type Guest, Halt } from "../replicated/guest";
 import { Replicated } from "../replicated/object";
 import { firstDifference } from "./excerpt";
 import { checkProgram, type Method, Reactor } from "./reactor";
+import { slotAfterRestore } from "./slots";
 
 /** A larger spare instance is not kept, because WebAssembly memory never shrinks. */
 const MAX_SPARE_BYTES = 16 << 20;
@@ -124,6 +125,10 @@ class Machine implements Guest {
     }
     this.slot = slot;
     this.failure = undefined;
+  }
+
+  skipUsedSlots(): void {
+    this.slot = slotAfterRestore(this.slot);
   }
 
   describeChange(before: Saved, after: Saved): string | undefined {

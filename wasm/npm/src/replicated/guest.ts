@@ -17,6 +17,8 @@ export interface Guest {
   queryVersion: number;
   /** The driver sets this on a spare that keeps a state only from `restore` to the next `save`. */
   testsOnly: boolean;
+  /** Makes the next command's slot higher than any that was issued before now. */
+  skipUsedSlots(): void;
   /** Shows where two results of `save` first differ, if they do. */
   describeChange(before: unknown, after: unknown): string | undefined;
 }

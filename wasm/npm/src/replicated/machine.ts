@@ -31,7 +31,10 @@ class Ledger {
   paths: Paths = UNMOVED;
   /** The replica whose move has begun, and has not finished. */
   moving: number | undefined;
-  /** The digest of the backup that is being imported or has been, and its pieces so far. */
+  /**
+   * The ID of the backup that is being imported or has been, and its pieces so far. The ID is a
+   * digest, which a period and the number of an attempt may follow.
+   */
   backup: string | undefined;
   pieces: Record<number, string> = {};
 }
@@ -73,7 +76,7 @@ export class Machine {
   /** The random bytes of the entry that is being applied. */
   private stream: Stream | undefined;
 
-  constructor(private code: Code) {}
+  constructor(readonly code: Code) {}
 
   get version(): number {
     return this.ledger.version;
@@ -155,7 +158,8 @@ export class Machine {
       return undefined;
     }
     // A caller may repeat an import whose outcome it did not learn, until other commands follow.
-    if (ledger.used) return ledger.backup === action.backup ? undefined : ALREADY_USED;
+    const isRepeated = ledger.backup?.split(".")[0] === action.backup.split(".")[0];
+    if (ledger.used) return isRepeated ? undefined : ALREADY_USED;
     if (ledger.backup !== action.backup)
       Object.assign(ledger, { backup: action.backup, pieces: {} });
     if (action.kind === "stage") {

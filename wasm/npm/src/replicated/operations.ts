@@ -1,6 +1,7 @@
 // Calls that change a group in several steps: import, destroy and move. The caller or an object may
 // crash after any step. The group is safe at each of them, and the same call finishes the work.
 
+import { slotIn } from "../go/slots";
 import { ATTEMPT_MS } from "./address";
 import { type Backup, writeBackup } from "./backup";
 import type { Caller } from "./caller";
@@ -16,10 +17,27 @@ const PIECES_AT_ONCE = 16;
 const MAX_MOVES = 32;
 const POLL_MS = 200;
 
+/**
+ * Returns the text to import, and the ID of its pieces. A Go machine's slot is raised here, and not
+ * when the entry is executed, so that every package gets the same state from the log.
+ */
+async function prepareImport(
+  caller: Caller,
+  parsed: Backup,
+): Promise<[text: string, id: string]> {
+  const text = writeBackup(parsed);
+  const saved = slotIn(parsed);
+  const slot = saved === undefined ? null : await caller.slotAfterImport(saved);
+  if (slot === null) return [text, digest(text)];
+  const state = { ...Object(parsed.state), slot };
+  // Each attempt has its own slot, so its pieces must not mix with those of another.
+  return [writeBackup({ ...parsed, state }), `${digest(text)}.${slot}`];
+}
+
 /** Sends the backup through the log in pieces. One last entry then replaces the state. */
 export async function importBackup(caller: Caller, parsed: Backup): Promise<void> {
-  const whole = writeBackup(parsed);
-  const [backup, pieces] = [digest(whole), Math.ceil(whole.length / PIECE_CHARACTERS)];
+  const [whole, backup] = await prepareImport(caller, parsed);
+  const pieces = Math.ceil(whole.length / PIECE_CHARACTERS);
   const stage = (index: number) => {
     const text = whole.slice(index * PIECE_CHARACTERS, (index + 1) * PIECE_CHARACTERS);
     return caller.act({ kind: "stage", backup, index, text }, parsed.version);

@@ -72,6 +72,8 @@ export function checkKeepsSnapshot(store: Store, code: Code, node: number): void
  * this runs the cluster in memory until it has chosen one.
  */
 export function makeSeed(founders: string[], machine: Machine): Uint8Array {
+  // The old cluster may have executed commands that this state lacks.
+  machine.code.guest?.skipUsedSlots();
   const saved = machine.save();
   const replicas: SharedReplica[] = [];
   const logs = NODES.map((): Uint8Array[] => []);

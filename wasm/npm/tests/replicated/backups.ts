@@ -140,3 +140,17 @@ scenario(
     assert.deepEqual(p.logs, []);
   },
 );
+
+class ResemblesGo extends V1 {
+  override save() {
+    return { slot: this.items[0], snapshot: new Uint8Array(1) };
+  }
+  override restore({ slot }: { slot: number }) {
+    this.items = [slot];
+  }
+}
+
+scenario("an import leaves a field named slot alone in JavaScript", ResemblesGo, async (rig) => {
+  await rig.group.import(await backupAfter(rig, add(7)));
+  await rig.expect([7]);
+});
