@@ -80,6 +80,11 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	requireAdminRoutesRefuse(term, "", "right", "Bearer righ", "Bearer right2")
 	const admin = statusOf + "-H 'Authorization: Bearer right' 127.0.0.1:8787/admin/main/"
 	require.Equal(t, "200", term.run(admin+"export"))
+	term.run("curl -sf -H 'Authorization: Bearer right' 127.0.0.1:8787/admin/main/export -o backup.json")
+	term.run("curl -sf -X POST 127.0.0.1:8787/lock/door/bob")
+	require.Equal(t, "503", term.run(admin+"import --data-binary @backup.json"))
+	require.Equal(t, "200", term.run(admin+"replace --data-binary @backup.json"))
+	require.Equal(t, "free\n", term.run("curl -s 127.0.0.1:8787/lock/door"))
 	require.Equal(t, "400", term.run(admin+"recover -d nonsense"))
 	require.Equal(t, "404", term.run(admin+"nonsense"))
 	require.Equal(t, "200", term.run(admin+"status"))
@@ -167,7 +172,7 @@ const statusOf = "curl -s -o /dev/null -w '%{http_code}' "
 func requireAdminRoutesRefuse(term terminal, authorizations ...string) {
 	for _, authorization := range authorizations {
 		for _, route := range []string{"problems", "export", "export -d {}", "import -d {}",
-			"read -d printer", "recover -d {}", "status", "trace", "cut -d 0", "reconnect -d 0"} {
+			"replace -d {}", "read -d printer", "recover -d {}", "status", "trace", "cut -d 0", "reconnect -d 0"} {
 			command := statusOf + "-H 'Authorization: " + authorization + "' " +
 				"127.0.0.1:8787/admin/main/" + route
 			require.Equal(term.t, "403", term.run(command), command)

@@ -143,8 +143,11 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
    * Loads a backup, atomically, into a group that has executed no command. A client without
    * `locations` uses those of the backup. The group rises to the version of its class, and overdue
    * timers run at once, each with its own time.
+   *
+   * With `replace`, it discards the state of a group that is in use, which cannot be undone. That
+   * needs all three objects, and calls wait meanwhile.
    */
-  import(backup: string): Promise<void>;
+  import(backup: string, options?: { replace?: boolean }): Promise<void>;
   /** Deletes the storage of all the group's objects. A later call creates an empty group. */
   destroy(): Promise<void>;
   /**

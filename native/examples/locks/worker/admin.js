@@ -1,5 +1,5 @@
-// Serves /admin/GROUP/OPERATION, which checks, traces, backs up and recovers a group. Every request
-// needs the secret ADMIN_SECRET as its bearer token. Without that secret, these routes are off.
+// Serves /admin/GROUP/OPERATION, which checks, traces, backs up, restores and recovers a group. Every
+// request needs the secret ADMIN_SECRET as its bearer token. Without it, these routes are off.
 
 /** @typedef {import("@synodlab/synod/replicated").GroupClient} Client */
 
@@ -17,6 +17,7 @@ const OPERATIONS = {
   "GET export": (group) => group.export(),
   "POST export": async (group, request) => group.export(await request.json()),
   "POST import": async (group, request) => group.import(await request.text()),
+  "POST replace": async (group, request) => group.import(await request.text(), { replace: true }),
   "POST read": async (group, request) => {
     const answer = await group.read(await request.arrayBuffer());
     return new TextDecoder().decode(/** @type {Uint8Array} */ (answer));

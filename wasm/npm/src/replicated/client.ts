@@ -18,7 +18,7 @@ import { REMEMBER_MS } from "./entry";
 import { status } from "./inspect";
 import { destroy, importBackup, move } from "./operations";
 import { NODES, UNMOVED } from "./places";
-import { exportFrom, recover } from "./recovery";
+import { exportFrom, recover, replaceWithBackup } from "./recovery";
 import { routeTo } from "./route";
 import type { Namespace } from "./runtime";
 import { trace } from "./trace";
@@ -99,12 +99,14 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
       if (options.from === undefined) return caller().export();
       return exportFrom(caller().withNewRoute(), options.from);
     },
-    async import(text) {
+    async import(text, options = {}) {
       check("backup", text, STRING);
+      checkOptions(options, { replace: BOOLEAN });
       const backup = readBackup(text);
       const hints = backup.locations?.some(Boolean) ? backup.locations : [];
       logUnknownHints(locations ?? hints);
-      await importBackup(caller(hints), backup);
+      if (options.replace) await replaceWithBackup(caller(hints).withNewRoute(), text);
+      else await importBackup(caller(hints), backup);
     },
     async destroy() {
       await destroy(caller().withNewRoute());

@@ -17,7 +17,8 @@
 //   report no difference. The data stays until the new object votes in a settled configuration.
 //   The old object must still have the disk ID that it had before that.
 // - `import` replaces the state: the log has no earlier command, and a spare has restored the
-//   backup.
+//   backup. With `replace`, the caller has asked for the loss, a spare has restored and saved the
+//   backup, and all three objects are frozen.
 // - `destroy` deletes an object's storage: every object has answered, and still has the disk ID
 //   that it gave. None is erased until all have stopped, and know of no further move.
 

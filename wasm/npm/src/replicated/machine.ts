@@ -2,7 +2,7 @@
 // only on the log. Each command is executed once, even if it appears in the log several times.
 
 import { reason } from "../error";
-import { type KeyUse, readBackup, writeBackup } from "./backup";
+import { type Backup, type KeyUse, readBackup, writeBackup } from "./backup";
 import type { Code } from "./code";
 import { decode, revive } from "./codec";
 import { digest } from "./digest";
@@ -17,7 +17,7 @@ import { type Timer, withTimers } from "./timers";
 const KEY_MS = 10 * 60_000;
 const MAX_TIMERS_PER_ENTRY = 1000;
 export const ALREADY_USED =
-  "the group already has a state; import into a new group, or destroy this one first";
+  "the group already has a state; import into a new group, or pass { replace: true } to discard that state";
 
 /** The driver's state, apart from the time and the outcomes. Only snapshot format 2 has it. */
 class Ledger {
@@ -168,7 +168,7 @@ export class Machine {
     }
     if (Object.keys(ledger.pieces).length !== action.pieces)
       return "another import interrupted this one";
-    return action.kind === "rehearse" ? this.rehearse() : this.import();
+    return action.kind === "rehearse" ? this.rehearse() : this.import(this.stagedBackup);
   }
 
   private move(node: number, path: string[]): string | undefined {
@@ -184,16 +184,14 @@ export class Machine {
     return undefined;
   }
 
-  private restoreBackup(code: Code) {
-    const { version, state, ...rest } = readBackup(Object.values(this.ledger.pieces).join(""));
-    code.restore(version ? revive(state) : state, version);
-    return rest;
+  private get stagedBackup(): Backup {
+    return readBackup(Object.values(this.ledger.pieces).join(""));
   }
 
   /** Tries the backup on a spare. It changes nothing, because another class may not agree. */
   private rehearse(): string | undefined {
     try {
-      this.restoreBackup(this.code.spare());
+      new Machine(this.code.spare()).import(this.stagedBackup);
       return undefined;
     } catch (error) {
       return reason(error);
@@ -201,8 +199,8 @@ export class Machine {
   }
 
   /** The import may have been acknowledged, so a class whose `restore` fails here must halt. */
-  private import(): undefined {
-    const { time, timers, keys } = this.restoreBackup(this.code);
+  import({ version, state, time, timers, keys }: Backup): undefined {
+    this.code.restore(version ? revive(state) : state, version);
     Object.assign(this.ledger, { used: true, timers, pieces: {} });
     this.time = Math.max(this.time, time);
     this.keys = new Map(keys);

@@ -1,5 +1,5 @@
-// Rebuilds a state from the storage of a group's objects, without a majority. Like the calls in
-// operations.ts, a recovery may crash after any step, and the same call finishes the work.
+// Rebuilds a group without a majority, from the storage of its objects or from a backup. Like the
+// calls in operations.ts, these may crash after any step, and the same call finishes the work.
 //
 // Until a move has finished, the replica's data may be only in the object that it has left.
 
@@ -169,5 +169,26 @@ export async function recover(caller: Caller, survivor: number, options: Options
   // The survivor goes first, so that it has the newest data if this call has to be repeated.
   for (const node of [survivor, ...others.map((other) => other.node)])
     await caller.operate(node, "refound", [founders, seed, disks]);
+  await reports(caller); // wakes the replicas, which set their alarms
+}
+
+/**
+ * Stops the replicas, and then starts a new cluster from a backup. It does not go through the log,
+ * so it also works if the replicas have halted or disagree. No call can run between the two states.
+ */
+export async function replaceWithBackup(caller: Caller, backup: string): Promise<void> {
+  const before = await locate(caller);
+  const disks = await Promise.all(NODES.map((node) => caller.operate(node, "disk", null)));
+
+  // Try everything first, so that a refusal leaves the group running.
+  const version = await caller.operate(0, "rehearseBackup", backup);
+  if (before.filter(({ classVersion = 0 }) => classVersion >= version).length < 2)
+    throw new GroupError("refused", `a second object must run version ${version} for the import`);
+
+  const founders = NODES.map(() => crypto.randomUUID());
+  for (const node of NODES) await caller.operate(node, "freeze", [disks[node]!, founders[node]!]);
+  const { paths } = caller.route.places;
+  const seed = await caller.operate(0, "seedBackup", [founders, paths, backup]);
+  for (const node of NODES) await caller.operate(node, "refound", [founders, seed, disks]);
   await reports(caller); // wakes the replicas, which set their alarms
 }

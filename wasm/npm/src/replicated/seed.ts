@@ -1,14 +1,15 @@
-// Rebuilds a group from the storage of one object. The result is a new Paxos cluster with new disk
-// IDs, so nothing that the old voters said or forgot can affect it.
+// Rebuilds a group from the storage of one object, or from a backup. The result is a new Paxos
+// cluster with new disk IDs, so nothing that the old voters said or forgot can affect it.
 
 import { openShared, type SharedReplica } from "../pool";
+import { readBackup } from "./backup";
 import type { Code } from "./code";
 import { checkEntry, readEntry } from "./entry";
-import { SensitiveError } from "./errors";
+import { GroupError, outdated, SensitiveError } from "./errors";
 import { CORE_CONFIG, ELECTION_MS } from "./log";
 import { isFormat1, Machine } from "./machine";
 import { fromBase64, pack, unpack } from "./parts";
-import { NODES } from "./places";
+import { NODES, type Paths } from "./places";
 import type { Store } from "./store";
 import { byBallot, slotsOf } from "./wire";
 
@@ -37,6 +38,18 @@ export function salvage(store: Store, code: Code, votes: string[], last = Infini
   const commands = new Map(slots.map(({ slot, command }) => [slot, command]));
   for (const [slot, command] of [...commands].sort(([a], [b]) => a - b))
     if (command && slot <= last) machine.apply(readEntry(command.data));
+  return machine;
+}
+
+/** Returns the state of a group that has just imported a backup, and whose replicas are at `paths`. */
+export function fromBackup(text: string, code: Code, paths: Paths): Machine {
+  const backup = readBackup(text);
+  if (!code.version) throw new GroupError("setup", "import needs a class with `static version`");
+  if (backup.version > code.version) throw outdated(backup.version, code.version);
+  const machine = new Machine(code.spare());
+  machine.import(backup);
+  machine.ledger.version = code.version;
+  machine.ledger.paths = paths;
   return machine;
 }
 

@@ -103,7 +103,7 @@ export class Site implements Home {
     if (this.retired) throw new Retry("the replica has moved");
     if (this.store.get("frozen"))
       throw new Retry(
-        "the replica has stopped for a recovery; call recover again with the same arguments",
+        "the replica has stopped for a recovery or an import; call recover or import again with the same arguments",
       );
   }
 
