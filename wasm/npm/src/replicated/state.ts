@@ -237,6 +237,8 @@ export class State {
   takeSnapshot(digestPeers: number[]): Uint8Array[] | undefined {
     const { candidate, audit, machine } = this;
     if (!candidate || this.halted || this.unsavable) return undefined;
+    // Until the stored check is repeated, the peers may only agree on what a new class has misread.
+    if (this.applied < audit.storedSlot) return undefined;
     const agrees = (node: number) => audit.compared(node, this.checked.slot);
     const overdue = this.logBytes > this.snapshotBytes + OVERDUE_BYTES;
     const agreed =
