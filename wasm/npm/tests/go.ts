@@ -130,7 +130,8 @@ scenario(
       await expectRise(copy);
     }
 
-    await rig.group.recover(0);
+    await rig.group.import(backup, { replace: true });
+    await expectRise(rig.group);
     platform.network.isolate("g/2");
     rig.object(2).evict();
     await expectRise(rig.group);

@@ -43,10 +43,6 @@ function sizeOf(records: Uint8Array[]): number {
   return records.reduce((size, record) => size + record.length + ENTRY_OVERHEAD, 0);
 }
 
-function cannotRise(version: number, problem: string): GroupError {
-  return stateError(`the version cannot rise to ${version}`, problem);
-}
-
 export class State {
   readonly machine: Machine;
   readonly audit: Audit;
@@ -185,8 +181,9 @@ export class State {
     const { machine, audit } = this;
     const [{ used }, rises] = [machine.ledger, version > machine.version];
     if (used && !rises) return undefined;
+    const summary = `the version cannot rise to ${version}`;
     // The test below would pass on a state that this class has misread.
-    if (used && audit.objection) throw cannotRise(version, audit.objection);
+    if (used && audit.objection) throw new GroupError("state", `${summary}: ${audit.objection}`);
     const of = `${this.applied} ${version}`;
     if (this.rehearsal?.of !== of) {
       this.rehearsal = { of };
@@ -202,7 +199,7 @@ export class State {
     const { initial, problem } = this.rehearsal;
     if (!problem || (entry && this.canSaveAfter(entry, version))) return initial;
     this.refusedVersion = version;
-    throw cannotRise(version, problem);
+    throw stateError(summary, problem);
   }
 
   /** Repeats the test of a rise that was refused, and throws if it still fails. */

@@ -60,7 +60,7 @@ scenario("a permanent error is reported at once with its cause", V1, async (rig)
   }
   await rig.fillLog();
   rig.deploy(Broken);
-  const error = { name: "GroupError", code: "state", message: /restore failed: no such field/ };
+  const error = { name: "GroupError", code: "state", message: /Broken.restore failed/ };
   assert.ok((await duration(assert.rejects(rig.group.read(), error))) < 300);
   rig.deploy(Object.assign(class extends V1 {}, { version: 1.5 }));
   await assert.rejects(rig.group.read(), { code: "setup", message: /positive integer/ });

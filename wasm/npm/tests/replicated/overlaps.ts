@@ -17,6 +17,8 @@ function pausing(rig: Rig, matches: (op: string) => boolean, work: () => Promise
 /** Lets replicas 0 and 1 acknowledge "b" and the move of replica 0, which then goes no further. */
 async function beginMove(rig: Rig): Promise<void> {
   const { network } = rig.platform;
+  // This makes replica 0 lead. After an election, the move's one request would be too old.
+  await rig.via(0).read();
   let crashed = false;
   const client = rig.through(async (send, query) => {
     if (crashed) throw new Error("the caller has crashed");
@@ -27,7 +29,10 @@ async function beginMove(rig: Rig): Promise<void> {
     return send();
   });
   void client.move(0, "oc").catch(() => undefined);
-  while (!rig.fact(0, "paths")) await rig.platform.sleep(100);
+  for (let polls = 0; !rig.fact(0, "paths"); polls++) {
+    assert.ok(polls < 300, "the move has not begun");
+    await rig.platform.sleep(100);
+  }
   rig.object(1).wipe();
   rig.object(2).evict(); // or its connections would deliver "b" after the repair
   network.heal();

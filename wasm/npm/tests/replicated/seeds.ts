@@ -20,7 +20,7 @@ void test("a stored seed always gives the same values", () => {
     crypto.randomUUID(),
     Math.random(),
     [...crypto.getRandomValues(new Uint8Array(2))],
-    [Date.now(), Number(new Date()), Date(), performance.now()],
+    [Date.now(), new Date().valueOf(), Date(), performance.now()],
   ]);
   assert.deepEqual(values, [
     "76b8e0ad-a0f1-4d90-805d-6ae55386bd28",
