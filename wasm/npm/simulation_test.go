@@ -44,15 +44,6 @@ func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 	t.Log(runScript(t, dir, "simulation", args...))
 }
 
-func TestSimulationContinuesIfATimerRaisesTheVersionBeforeARollback(t *testing.T) {
-	t.Parallel()
-	dir := newProject(t)
-	installPrevious(t, dir)
-	steps := runScript(t, dir, "simulation", "--seed=1875", "--runs=1", "--steps")
-	require.Regexp(t, `roll back all objects\n.*deploy to all objects`, steps,
-		"the seed no longer reaches this situation, so find another one")
-}
-
 func TestSimulationKitFindsPlantedBugs(t *testing.T) {
 	t.Parallel()
 	runScript(t, newProject(t), "kit")

@@ -176,6 +176,26 @@ for (const [company, everyMs] of Object.entries({ alone: 0, "beside a frequent o
     assert.match((await failure({ class: Daily, invariant, runs: 1 })).message, /fails after -1/);
   });
 
+void test("a run continues if a timer raises the version before the first rollback", async () => {
+  let roseEarly = false;
+  class Ticking extends Counter {
+    override apply(amount: number, time = 0, version = 0): number {
+      // The first command starts timers, which add 0, and fall due while the next class is deployed.
+      if (!this.total) for (let i = 1; i <= 20; i++) this.proposeAt(time + 100 * i, 0);
+      roseEarly ||= !amount && this.total === 1 && version === 2;
+      return super.apply(amount && 1);
+    }
+  }
+  class Next extends Ticking {
+    static override version = 2;
+  }
+  // A timer raises the version only if the log is long.
+  let commands = 0;
+  const command = () => (commands++ ? 1 : ("x".repeat(40_000) as never));
+  await simulate({ class: Ticking, command, deploy: { class: Next, command }, runs: 1 });
+  assert.ok(roseEarly, "the run has not reached this situation");
+});
+
 void test("a broken invariant is reported with the command that broke it", async () => {
   const { message, steps } = await failure({ invariant: (counter) => counter.total < 3 });
   assert.match(message, /^seed 1: the invariant fails/);

@@ -16,7 +16,7 @@ class Counter extends Replicated<string> {
       this.total = Math.random() + Number.parseInt(crypto.randomUUID(), 16);
       this.total +=
         crypto.getRandomValues(new Uint32Array(1))[0]! + Date.now() + performance.now();
-      return new Date().valueOf() === time && this.total;
+      return Date.parse(new Date().toJSON()) === time && this.total;
     }
     // The group is asleep by then, so only an alarm can run the command.
     if (command === "later") this.proposeAt(time + 4500, "now");

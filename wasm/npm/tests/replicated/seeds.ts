@@ -20,13 +20,13 @@ void test("a stored seed always gives the same values", () => {
     crypto.randomUUID(),
     Math.random(),
     [...crypto.getRandomValues(new Uint8Array(2))],
-    [Date.now(), new Date().valueOf(), Date(), performance.now()],
+    [Date.now(), new Date().toJSON(), Date(), performance.now()],
   ]);
   assert.deepEqual(values, [
     "76b8e0ad-a0f1-4d90-805d-6ae55386bd28",
     Number(0xbdd219b8a08ded1an >> 11n) / 2 ** 53,
     [0xa8, 0x36],
-    [5, 5, new Date(5).toString(), 5],
+    [5, new Date(5).toJSON(), new Date(5).toString(), 5],
   ]);
 });
 
