@@ -17,16 +17,16 @@ function pausing(rig: Rig, matches: (op: string) => boolean, work: () => Promise
 /** Lets replicas 0 and 1 acknowledge "b" and the move of replica 0, which then goes no further. */
 async function beginMove(rig: Rig): Promise<void> {
   const { network } = rig.platform;
-  // This makes replica 0 lead. After an election, the move's one request would be too old.
-  await rig.via(0).read();
-  let crashed = false;
+  let acknowledged: Promise<unknown> | undefined;
   const client = rig.through(async (send, query) => {
-    if (crashed) throw new Error("the caller has crashed");
-    if (query.get("op") !== "propose") return send();
-    crashed = true;
-    for (const name of ["g/2", "g/0.1.oc"]) network.isolate(name);
-    await rig.via(0).propose(add("b"));
-    return send();
+    const isMove = query.get("op") === "propose";
+    if (!acknowledged && !isMove) return send();
+    if (!acknowledged) for (const name of ["g/2", "g/0.1.oc"]) network.isolate(name);
+    acknowledged ??= rig.via(0).propose(add("b"));
+    await acknowledged;
+    // If replica 2 has led, the election makes the first attempt too old, so let it be repeated.
+    if (isMove && query.get("to") === "0" && !rig.fact(0, "paths")) return send();
+    throw new Error("the caller has crashed");
   });
   void client.move(0, "oc").catch(() => undefined);
   for (let polls = 0; !rig.fact(0, "paths"); polls++) {

@@ -95,12 +95,13 @@ class Seats1 extends Seats {
   static version = 1;
 }
 
-const NO_RISE = { code: "state", message: /cannot rise to \d: .*state/ };
+const NO_RISE = { code: "state", message: /cannot rise to \d/ };
 
 scenario("the version does not rise if the state cannot be saved in it", Seats, async (rig) => {
   await rig.group.propose(add(0));
   rig.deploy(Seats1);
   await assert.rejects(rig.group.propose(add(0)), NO_RISE);
+  assert.match(await rig.problems(), /cannot rise to 1: .*state/);
   await assert.rejects(rig.group.move(0, "oc"), NO_RISE);
   await assert.rejects(rig.group.recover(0), { code: "state" });
   rig.deploy(Seats);
