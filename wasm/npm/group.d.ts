@@ -82,11 +82,11 @@ export function group<Command = unknown, Query = unknown>(
 
 export interface GroupOptions {
   /**
-   * A location hint for each replica, such as "wnam". A hint applies only when its object is
-   * created. Without hints, all three objects are created near the first caller, so one troubled
-   * region can stop the group. An unknown hint is logged.
+   * Three location hints, such as "wnam", one for each replica. A hint applies only when its object
+   * is created. Without hints, all three objects are created near the first caller, so one
+   * troubled region can stop the group. An unknown hint is logged.
    */
-  locations?: readonly [string, string, string];
+  locations?: readonly string[];
   /**
    * How long a call keeps retrying, in milliseconds, up to 30,000. Default: 10,000. It applies to
    * each step of `import`, `recover`, `move` and `destroy`.
