@@ -84,20 +84,21 @@ func TestLessonThatWasSentWithAnErrorIsSavedWithAWarning(t *testing.T) {
 func TestScenarioAmongProseIsNoLesson(t *testing.T) {
 	t.Parallel()
 	const notes = "## Homework\nGoal: choose tea.\n```\nprotocol paxos\nservers S1\n```\n"
-	require.True(t, strings.HasPrefix(pipedOutput(t, notes, "link", "-"), "#s=1."))
+	_, log, code := runWithInput(t, notes, "link", "-")
+	require.Equal(t, cli.ExitBad, code)
+	require.Contains(t, log, "code fence")
 
-	_, log, _ := run(t, "run", lessonTemplateFile)
+	_, log, _ = run(t, "run", lessonTemplateFile)
 	require.Contains(t, log, "is a lesson")
 }
 
-func TestScenarioThatLooksLikeAFaultyLessonIsLinkedWithAWarning(t *testing.T) {
+func TestScenarioInAFaultyLessonIsNotLinkedAlone(t *testing.T) {
 	t.Parallel()
 	const text = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\n"
 	const report = "## Bug\n```run\n" + text + "```\n"
-	fragment, log, code := runWithInput(t, report, "link", "-")
-	require.Zero(t, code, log)
-	require.Equal(t, pipedOutput(t, text, "link", "-"), fragment)
-	require.Regexp(t, "warning: .*needs a question or a move", log)
+	_, log, code := runWithInput(t, report, "link", "-")
+	require.Equal(t, cli.ExitBad, code, log)
+	require.Contains(t, log, "needs a question or a move")
 
 	_, log, code = runWithInput(t, report, "link", "--html", "-")
 	require.Equal(t, cli.ExitBad, code, log)

@@ -55,7 +55,8 @@ func TestEveryCommandReadsASavedPageAsItsSource(t *testing.T) {
 		require.Equal(t, want, outputOf(t, "", append(args, file)...), command)
 		require.Equal(t, want, pipedOutput(t, page, append(args, "-")...), command)
 	}
-	require.Contains(t, outputOf(t, "", "explore", file), file+": passed")
+	out, log, _ := run(t, "explore", "--states", "100", file)
+	require.Contains(t, out, "Search 1 of 4", log)
 }
 
 func TestSavedPageIsSavedAgainUnchanged(t *testing.T) {
@@ -95,15 +96,13 @@ func TestPageThatEndsInItsLinkIsRefused(t *testing.T) {
 	require.Contains(t, log, "without a saved run")
 }
 
-func TestScenarioOrLinkAmongTagsIsRead(t *testing.T) {
+func TestLinkAmongTagsIsRead(t *testing.T) {
 	t.Parallel()
 	const text = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\n"
 	want := pipedOutput(t, text, "link", "-")
 	address := "https://example.org/" + strings.TrimSpace(want)
 	anchor := `<a href="` + strings.ReplaceAll(address, "&", "&amp;") + `">my run</a>`
 	for _, file := range []string{
-		"<details>\n<summary>my run</summary>\n\n```\n" + text + "```\n</details>\n",
-		"<h1 align=\"center\">Runs</h1>\n\n```\n" + text + "```\n",
 		"<p>" + anchor + "</p>\n",
 		"<!DOCTYPE html>\n<html><body>\n" + anchor + "\n</body></html>\n",
 		"<html><body><pre>\n" + address + "\n</pre></body></html>\n",

@@ -58,7 +58,7 @@ func TestRunMarksStoppedNodesAndUnansweredCommands(t *testing.T) {
 	require.NotContains(t, out, "unanswered")
 }
 
-func TestExploreWithoutASearchEndsWithACommandThatSearches(t *testing.T) {
+func TestExploreSearchesEvenWithoutAnExploreLine(t *testing.T) {
 	t.Parallel()
 	const text = `protocol textbook quorum=1
 proposers P1 P2
@@ -70,18 +70,17 @@ case search
 explore numbers 0..1 values a b
 expect violation chosen-once
 `
-	out := proseOf(t, text, "explore", "--case", "steps", "-")
-	_, command, found := strings.Cut(out, "To search, run: synod ")
-	require.True(t, found, out)
-	require.Contains(t, proseOf(t, text, strings.Fields(command)...), "Yes: ")
+	out, log, code := runWithInput(t, text, "explore", "--case", "steps", "-")
+	require.Equal(t, 1, code, out+log)
+	require.Contains(t, out, "\nYes: ")
+	require.NotContains(t, out, "passed")
 
-	out, log, code := runWithInput(t, text, "explore", "--json", "--case", "steps", "-")
-	require.Zero(t, code)
-	require.Equal(t, 1, strings.Count(out, "\n"))
-	require.Contains(t, log, command)
+	out, log, code = runWithInput(t, text, "explore", "--json", "--case", "steps", "-")
+	require.Equal(t, 1, code, out+log)
+	require.Contains(t, out, `"counterexample"`)
+	require.Contains(t, log, "\nYes: ")
 
 	out = proseOf(t, text, "explore", "-")
-	require.NotContains(t, out, "Nothing was searched")
 	require.Contains(t, out, "Search results: case search, textbook quorum=1: chosen-once is viol")
 }
 

@@ -98,7 +98,7 @@ func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 		wide = append(wide, byte(unit), byte(unit>>8))
 	}
 	for _, saved := range []string{string(wide), strings.ReplaceAll(unsafeScenario, "\n", "\r"),
-		"```\n" + unsafeScenario + "```\n", "\ufeff" + unsafeScenario} {
+		"\ufeff" + unsafeScenario} {
 		name := scenarioFile(t, saved)
 		_, log, code := run(t, "fmt", "-w", name)
 		require.Zero(t, code, log)
@@ -107,8 +107,7 @@ func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 		require.Equal(t, clean, string(written))
 	}
 	for text, wants := range map[string]string{
-		"Look at this:\n```\n" + unsafeScenario + "```\n": ":1:1: " +
-			"this line is outside the scenario",
+		"Look at this:\n```\n" + unsafeScenario + "```\n": ":2:1: the text looks quoted",
 		"seed 4\nseed 5\n" + unsafeScenario: ":1:1: " +
 			"this line is overridden by a later one",
 		"title a\n\x00\n": "invisible character",

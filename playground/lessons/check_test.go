@@ -149,3 +149,20 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 		})
 	}
 }
+
+func TestStoredLessonWithAWrappedOrQuotedLineStillOpens(t *testing.T) {
+	lesson := func(steps string) string {
+		return "## A page\n\nDo: Crash A1.\n\n```run\nprotocol paxos\nproposers P1 P2\n" +
+			"acceptors A1..A3\nP1 proposes red\n" + steps + "\n```\n\n```move\ncrash A1\n```\n"
+	}
+	want, err := Parse(lesson("when chosen red P2 proposes blue with 11"))
+	require.NoError(t, err)
+	for _, steps := range []string{
+		"when chosen red P2\nproposes blue with 11",
+		"> when chosen red P2\n> proposes blue with 11",
+	} {
+		got, err := Parse(lesson(steps))
+		require.NoError(t, err)
+		require.Equal(t, want.Pages[0].Run, got.Pages[0].Run)
+	}
+}

@@ -88,7 +88,7 @@ func isOpenHereLine(l sourceLine) bool {
 // assembleScenario appends a block to the start of a scenario. It also returns the canonical text
 // of the result, which is empty if the block has errors.
 func (pl *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioScript, string) {
-	s := slices.Concat(start, block)
+	s := slices.Concat(start, block.withoutQuoting())
 	for _, l := range block {
 		switch word, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " "); word {
 		case "title", "about", "synod":
@@ -101,10 +101,40 @@ func (pl *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioS
 	}
 	f, err := scenario.Parse("", s.text(), scenario.Known())
 	if err != nil {
+		s = s.withWrappedLinesJoined(err)
+		f, err = scenario.Parse("", s.text(), scenario.Known())
+	}
+	if err != nil {
 		pl.reportScriptErrors(s, err)
 		return s, ""
 	}
 	return s, scenario.Format(f)
+}
+
+// withoutQuoting removes the `>` quoting from the lines of a block. The link to a lesson holds its
+// Markdown as it was written, and releases up to 0.12 accepted quoted and wrapped lines in it.
+func (s scenarioScript) withoutQuoting() scenarioScript {
+	s = slices.Clone(s)
+	for i, l := range s {
+		// A wrapped line may begin with `>=`.
+		if rest := strings.TrimSpace(l.text); strings.HasPrefix(rest, ">") &&
+			!strings.HasPrefix(rest, ">=") {
+			s[i].text = strings.TrimLeft(rest, "> \t")
+		}
+	}
+	return s
+}
+
+// withWrappedLinesJoined appends each line that err reports as wrapped to the line above it.
+func (s scenarioScript) withWrappedLinesJoined(err error) scenarioScript {
+	s = slices.Clone(s)
+	for _, e := range slices.Backward(asScenarioErrors(err)) {
+		if i := e.Pos.Line - 1; e.Topic == "wrapped" {
+			s[i-1].text += " " + s[i].text
+			s[i].text = ""
+		}
+	}
+	return s
 }
 
 // reportScriptErrors reports the errors of a script at their lines in the lesson.

@@ -40,12 +40,6 @@ var textTransforms = []textTransform{
 	{"both ends of a line", func(text string) string {
 		return strings.ReplaceAll(text, "\n", "\r\n")
 	}},
-	{"fences", func(text string) string {
-		return "Look at this:\n\n```synod\n" + text + "\n```\nIt breaks.\n"
-	}},
-	{"quoted mail", func(text string) string {
-		return "On Monday somebody wrote:\n> " + strings.ReplaceAll(text, "\n", "\n> ")
-	}},
 	{"blanks that do not break", replaceInSyntax(" ", "\u00a0")},
 	{"thin blanks", replaceInSyntax(" ", "\u2009")},
 	{"wide blanks", replaceInSyntax(" ", "\u3000")},

@@ -12,7 +12,7 @@ var (
 	linePattern = regexp.MustCompile(`[^\r\n]+`)
 	// protocolLinePattern matches a `protocol` or `control` line, and captures the protocol's name.
 	// An option, a variable, a comment or nothing must follow, so that the prose of a lesson does
-	// not match. Like the parser, it accepts typographic spaces and the quoting of an email.
+	// not match. It accepts typographic spaces, and the quoting that a lesson may have.
 	protocolLinePattern = regexp.MustCompile(
 		`(?i)^[>\s\p{Zs}\p{Cf}]*(?:protocol|control)[,\s\p{Zs}\p{Cf}]+([\w$][^\s\p{Zs}#.]*)` +
 			`(?:[\s\p{Zs}]*(?:$|#)|[\s\p{Zs}]+(?:\$|[^\s\p{Zs}]+=))`)

@@ -28,16 +28,16 @@
 //
 // # How a text is parsed
 //
-//   - Decode (encoding.go) converts the text to UTF-8. Email quoting and code fences are stripped
-//     (pasted.go), and typographic characters are replaced by ASCII (normalize.go).
+//   - Decode (encoding.go) converts the text to UTF-8, and typographic characters are replaced by
+//     ASCII (normalize.go).
 //   - Each line is split into words (token.go). Its first words determine where in the File it goes
 //     (parse.go, part.go).
 //   - The `each` lines are expanded, so that every combination of values becomes a run (loop.go).
 //   - For a given run, the variables of each line are substituted (variable.go), and the line is
 //     parsed word by word (parse_line.go, and one parse_ file for each kind of line). Names that
 //     depend on the header or the protocol are validated afterwards (expand.go, validate.go).
-//   - If there are errors, lines that look as if they had been wrapped are joined, and the text is
-//     parsed again (rejoin.go).
+//   - If there are errors, they point out the lines that look as if they had been wrapped
+//     (wrapped.go).
 //
 // The syntax tree is defined in header.go, step.go, fault.go, condition.go and claim.go. The
 // keywords are listed in language.go, and reference.go has an example of each kind of line. Add a

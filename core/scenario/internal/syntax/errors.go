@@ -15,9 +15,10 @@ type Error struct {
 	Problem string // the description of the error
 	Wanted  string // the input that would have been valid; may be empty
 	Suggest string // the valid word that was probably meant; may be empty
-	// Topic is "protocols" or "recordings" if the caller could add help on that subject, and empty
-	// otherwise. Messages never name a shell command, because a browser shows them too. A program
-	// that can list protocols or read recordings uses Topic to add its own hint.
+	// Topic is "protocols" or "recordings" if the caller could add help on that subject. Messages
+	// never name a shell command, because a browser shows them too. A program that can list
+	// protocols or read recordings uses Topic to add its own hint. Topic is "wrapped" if the line
+	// continues the one above, and otherwise empty.
 	Topic string
 }
 

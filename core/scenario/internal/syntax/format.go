@@ -17,26 +17,18 @@ func Format(f *File) string {
 	return w.buf.String()
 }
 
-// Omitted returns an error if Format would drop part of the original text, namely prose outside the
-// scenario or a header line that a later line overrides. Otherwise it returns nil.
+// Omitted returns an error if Format would drop part of the original text, namely a header line that
+// a later line overrides. Otherwise it returns nil.
 func (f *File) Omitted() error {
-	switch {
-	case f.firstProseLine > 0:
-		return &Error{
-			File:    f.Name,
-			Pos:     Pos{f.firstProseLine, 1},
-			Problem: "this line is outside the scenario, and would be lost",
-			Wanted:  "only the scenario",
-		}
-	case f.overriddenHeaderPos.Line > 0:
-		return &Error{
-			File:    f.Name,
-			Pos:     f.overriddenHeaderPos,
-			Problem: "this line is overridden by a later one, and would be lost",
-			Wanted:  "one of the two",
-		}
+	if f.overriddenHeaderPos.Line == 0 {
+		return nil
 	}
-	return nil
+	return &Error{
+		File:    f.Name,
+		Pos:     f.overriddenHeaderPos,
+		Problem: "this line is overridden by a later one, and would be lost",
+		Wanted:  "one of the two",
+	}
 }
 
 type fileFormatter struct{ buf strings.Builder }

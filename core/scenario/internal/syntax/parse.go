@@ -21,9 +21,7 @@ func Parse(name, text string, v *Vocabulary) (*File, error) {
 		}
 	}
 	if len(errs) > 0 {
-		if f, errs = rejoinWrappedLines(errs, name, text, v); len(errs) > 0 {
-			return nil, errs
-		}
+		return nil, explainWrappedLines(errs, name, text, v)
 	}
 	return f, nil
 }
@@ -54,7 +52,6 @@ type fileParser struct {
 	sawStatement     bool     // whether any statement has been read
 	openControlBlock *Control // the `control` block being read; nil outside such a block
 	keepTypography   bool     // do not normalize typographic characters
-	quotePrefixWidth int      // the width of the `>` quoting removed from the current line
 	sawBadLine       bool     // a line was unreadable, so node declarations may be missing
 }
 
@@ -110,48 +107,57 @@ func (p *fileParser) read(text string) {
 			Wanted:  "at most " + strconv.Itoa(MaxLines),
 		})
 	default:
-		p.readLines(findPastedScenario(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
+		p.readLines(strings.Split(strings.TrimSuffix(text, "\n"), "\n"))
 		p.file.Tail = p.pendingComments
 		p.finish()
 	}
 }
 
-// readLines reads the lines that belong to the scenario.
-func (p *fileParser) readLines(e *pastedScenario) {
-	if e.secondCodeBlockLine >= 0 {
+// readLines reads every line of the text.
+func (p *fileParser) readLines(lines []string) {
+	// The other errors of a pasted text, such as those in the prose around it, would hide the cause.
+	if err := pastedTextError(lines); err != nil {
 		p.sawBadLine = true
-		p.addError(&Error{
-			Pos:     Pos{e.secondCodeBlockLine + 1, 1},
-			Problem: "a second code block starts here",
-			Wanted:  "only one scenario",
-		})
+		p.addError(err)
 		return
 	}
-
-	if i := e.firstProseLine(); i >= 0 {
-		p.file.firstProseLine = i + 1
-		p.warn(&Error{
-			Pos:     Pos{i + 1, 1},
-			Wanted:  "nothing else in the text",
-			Problem: "text outside the scenario is ignored",
-		})
-	}
-
-	for i := e.startLine; i < e.endLine; i++ {
-		p.quotePrefixWidth = 0
-		if e.quotePrefixWidths != nil {
-			p.quotePrefixWidth = e.quotePrefixWidths[i]
-		}
-		p.readLine(i+1, e.lines[i])
+	for i, line := range lines {
+		p.readLine(i+1, line)
 	}
 }
+
+// pastedTextError returns an error for the first line that is quoted as in an email, or is a code
+// fence of Markdown. No statement begins in either way.
+func pastedTextError(lines []string) *Error {
+	for i, line := range lines {
+		line = strings.TrimLeftFunc(line, isSpaceOrInvisible)
+		switch {
+		// A wrapped line may begin with `>=`.
+		case strings.HasPrefix(line, ">") && !strings.HasPrefix(line, ">="):
+			return &Error{
+				Pos:     Pos{i + 1, 1},
+				Problem: "the text looks quoted, because this line begins with `>`",
+				Wanted:  "only the scenario, without the quoting",
+			}
+		case strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~"):
+			return &Error{
+				Pos:     Pos{i + 1, 1},
+				Problem: "the text looks quoted, because this line is a Markdown code fence",
+				Wanted:  "only the scenario, without the fences and the text around them",
+			}
+		}
+	}
+	return nil
+}
+
+func isSpaceOrInvisible(r rune) bool { return isBlankRune(r) || isInvisibleRune(r) }
 
 // readLine reads line n.
 func (p *fileParser) readLine(n int, text string) {
 	if at := indexOfForbiddenRune(text); at >= 0 {
 		p.sawBadLine = true
 		p.addError(&Error{
-			Pos:     Pos{n, p.quotePrefixWidth + runeLen(text[:at]) + 1},
+			Pos:     Pos{n, runeLen(text[:at]) + 1},
 			Problem: "the line contains an invisible character",
 			Wanted:  "words and spaces",
 		})
@@ -159,14 +165,9 @@ func (p *fileParser) readLine(n int, text string) {
 	}
 
 	words, comment, commented, err := splitLine(normalizeTypography(text, p.keepTypography))
-	for i := range words {
-		words[i].Col += p.quotePrefixWidth
-	}
-
 	switch {
 	case err != nil:
 		err.Pos.Line = n
-		err.Pos.Col += p.quotePrefixWidth
 		p.sawBadLine = true
 		p.addError(err)
 	case len(words) > 0:

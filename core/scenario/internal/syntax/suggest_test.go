@@ -74,21 +74,15 @@ func TestMalformedNodeListGetsASuggestion(t *testing.T) {
 	require.Contains(t, firstError(t, testHeader+"crash S1.\n"), "did you mean `S1`?")
 }
 
-func TestParserRejoinsAWrappedLine(t *testing.T) {
+func TestWrappedLineIsRefusedWithItsCause(t *testing.T) {
 	const whole = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red with 10\n" +
 		"when chosen red P2 proposes blue with 11\nexpect sent prepare P1 -> A1 A2 A3 = 3\n"
-	clean, err := Parse("", whole, vocabulary)
-	require.NoError(t, err)
 	for _, broken := range []string{
 		strings.Replace(whole, "P2 proposes", "P2\nproposes", 1),
 		strings.Replace(whole, "P1 -> A1", "P1\n-> A1", 1),
 		strings.NewReplacer("P2 proposes", "P2\nproposes", "-> A1", "->\nA1").Replace(whole),
-		"> " + strings.NewReplacer("P2 proposes", "P2\nproposes", "\n", "\n> ").Replace(whole),
 	} {
-		f, err := Parse("", broken, vocabulary)
-		require.NoError(t, err, broken)
-		require.Equal(t, Format(clean), Format(f))
-		require.Contains(t, f.Warnings[0].Error(), "this line looks wrapped")
+		require.Contains(t, firstError(t, broken), "this line looks wrapped")
 	}
 	// Both readings are valid, so the parser cannot know which was meant.
 	why := firstError(t, strings.Replace(whole, "red P2", "red\nP2", 1))
@@ -98,14 +92,16 @@ func TestParserRejoinsAWrappedLine(t *testing.T) {
 	require.Contains(t, why, "or the line above was wrapped")
 }
 
-func TestTextAroundAScenarioIsIgnoredWithAWarning(t *testing.T) {
+func TestQuotedTextIsRefusedWithItsCause(t *testing.T) {
 	const text = "protocol paxos\nservers S1..S3\nS1 proposes red\n"
-	f, err := Parse("", "Look:\n```\n"+text+"```\n", nil)
-	require.NoError(t, err)
-	require.Contains(t, f.Warnings[0].Error(), "1:1: text outside the scenario")
-	require.Contains(t, f.Omitted().Error(), "1:1: this line is outside the scenario")
-	require.Contains(t, firstError(t, "```\n"+text+"```\nor\n```\n"+text+"```\n"),
-		"a second code block starts here")
-	require.Equal(t, "4:5: unknown node `S4`; expected one of `S1` `S2` `S3`; did you mean `S1`?",
-		firstError(t, "> "+strings.ReplaceAll(text, "\n", "\n> ")+"  S4 leads"))
+	quoted := "> " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n> ") + "\n"
+	for pasted, line := range map[string]string{
+		quoted + "\nexpect chosen blue\n":            "1",
+		"On Monday somebody wrote:\n" + quoted:       "2",
+		text + "> expect chosen blue\n":              "4",
+		"Look:\n```\n" + text + "```\n":              "2",
+		"~~~\n" + text + "~~~\nexpect chosen blue\n": "1",
+	} {
+		require.Regexp(t, "^"+line+":1: the text looks quoted", firstError(t, pasted))
+	}
 }

@@ -19,7 +19,6 @@ type File struct {
 	// Warnings point out lines that are valid but may not mean what the author intended.
 	Warnings Errors
 
-	firstProseLine      int           // the first line of prose outside the scenario, or 0
 	overriddenHeaderPos Pos           // of a header line that a later one overrides, or zero
 	runBindingsByCase   [][][]Binding // the variable bindings, indexed by case and then by run
 	listItemCount       int           // words that lists expand to, in lines without variables

@@ -24,6 +24,10 @@ import (
 // cores in the largest machines.
 const maxSearchWorkers = 1024
 
+// automaticSearchStates is the default limit of a search whose bounds the command has chosen. Such
+// bounds can be far too wide for a scenario, and nobody has asked to wait for hours.
+const automaticSearchStates = 1_000_000
+
 // exploreFlags are the flags of `synod explore`.
 type exploreFlags struct {
 	json            bool
@@ -31,6 +35,7 @@ type exploreFlags struct {
 	caseName        string
 	startEventIndex int
 	startEventGiven bool // --from was given
+	statesGiven     bool // --states was given
 	workers         int
 	searchBounds    scenario.Bounds
 }
@@ -44,7 +49,8 @@ func ExploreCommand() *cobra.Command {
 		Long: `Search every interleaving that the explore lines of a scenario allow, and check the
 expectations. 'synod run' does the same, but this command uses all cores and more memory, and
 shows its progress. The outcome of each search is repeated at the end, under "Search results".
-Without an explore line, nothing is searched, and the last line says so; use --from -1 instead.
+Without an explore line, each case is searched from its beginning, as with --from -1,
+and --states defaults to 1000000.
 
 The search is exhaustive and exact within the bounds of its explore line, and proves nothing
 beyond them. A violation is printed as the shortest scenario that the search has for it. Ctrl-C
@@ -117,6 +123,7 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
 		Args: oneScenarioInput,
 		RunE: func(c *cobra.Command, args []string) error {
 			f.startEventGiven = c.Flags().Changed("from")
+			f.statesGiven = c.Flags().Changed("states")
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), args[0])
 		},
 	}
@@ -180,12 +187,12 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 	if f.startEventGiven {
 		return f.searchFromStateAfterEvent(ctx, out, log, file)
 	}
-	return f.search(out, log, arg, file, &cut)
+	return f.search(ctx, out, log, file, &cut)
 }
 
 // search runs a scenario file, including the exhaustive searches that it requests, and prints the
 // result. The searches set *cut if they hit the memory limit.
-func (f *exploreFlags) search(out, log io.Writer, arg string, file *scenario.File,
+func (f *exploreFlags) search(ctx context.Context, out, log io.Writer, file *scenario.File,
 	cut *bool) error {
 	*cut = false
 	r, err := runForReport(file, scenario.Choice{Case: f.caseName, Search: f.searchBounds})
@@ -193,6 +200,11 @@ func (f *exploreFlags) search(out, log io.Writer, arg string, file *scenario.Fil
 		return cli.BadInput(err)
 	}
 	v := r.verdict
+	// A run that passes says nothing about other orders of events, so a search must decide.
+	if v.Passed && len(r.searchOutcomes()) == 0 {
+		return f.searchEachCaseFromItsBeginning(ctx, out, log, file, v)
+	}
+
 	if f.json {
 		fmt.Fprintln(out, string(v.AppendJSON(nil)))
 		out = log // keep standard output valid JSON
@@ -202,9 +214,6 @@ func (f *exploreFlags) search(out, log io.Writer, arg string, file *scenario.Fil
 	if *cut {
 		fmt.Fprintf(out, "The memory limit was %s; use --bytes to change it.\n",
 			cli.FormatBytes(int64(f.searchBounds.Bytes)))
-	}
-	if len(r.searchOutcomes()) == 0 {
-		f.printNothingSearched(out, arg)
 	}
 	if !v.Passed {
 		return &cli.Exit{Code: cli.ExitUnmet}

@@ -84,6 +84,39 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 	return &cli.Exit{Code: cli.ExitUnmet}
 }
 
+// searchEachCaseFromItsBeginning searches a scenario that has no `explore` line, and whose runs have
+// the verdict v. It stops at the first case that is not found to be safe.
+func (f *exploreFlags) searchEachCaseFromItsBeginning(ctx context.Context, out, log io.Writer,
+	file *scenario.File, v *scenario.Verdict) error {
+	prose := out
+	if f.json {
+		prose = log
+	}
+
+	for _, c := range v.Cases {
+		subject := "The scenario"
+		if c.Name != "" {
+			subject = "Case " + c.Name
+		}
+		fmt.Fprintf(prose, "%s has no `explore` line, so it is searched as with --from -1.\n", subject)
+		if c.Runs > 1 || len(c.Controls) > 0 {
+			fmt.Fprintln(prose, "The search covers only its first run, and no control.")
+		}
+		fmt.Fprintln(prose, "Can anything go wrong?")
+
+		fromBeginning := *f
+		fromBeginning.caseName = c.Name
+		fromBeginning.startEventIndex = -1
+		if !f.statesGiven {
+			fromBeginning.searchBounds.States = automaticSearchStates
+		}
+		if err := fromBeginning.searchFromStateAfterEvent(ctx, out, log, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // runScenarioSteps runs the steps of the scenario, or of the variant that --case selects, to their
 // end. It skips the exhaustive searches.
 func (f *exploreFlags) runScenarioSteps(file *scenario.File) (*scenario.Run, error) {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-
-	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // searchOutcomes returns one line for each search of the cases and their controls.
@@ -37,20 +35,4 @@ func (r *report) printSearchSummary(w io.Writer) {
 	if len(outcomes) > 0 {
 		fmt.Fprintf(w, "Search results:\n  %s\n\n", strings.Join(outcomes, "\n  "))
 	}
-}
-
-// printNothingSearched says that no search has run, and gives the command that starts one. arg is
-// the scenario as the user named it.
-func (f *exploreFlags) printNothingSearched(w io.Writer, arg string) {
-	subject := "the scenario"
-	command := "synod explore --from -1 "
-	if f.caseName != "" {
-		subject = "case " + f.caseName
-		command += "--case " + cli.ShellQuote(f.caseName) + " "
-	}
-	if arg != "-" && strings.HasPrefix(arg, "-") {
-		command += "-- "
-	}
-	fmt.Fprintf(w, "Nothing was searched, because %s has no `explore` line. To search, run: %s\n",
-		subject, command+cli.ShellQuote(arg))
 }

@@ -3,7 +3,6 @@ package lab
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"regexp"
 
 	"github.com/synodlab/synod/core/scenario"
@@ -26,12 +25,9 @@ func (s *scenarioInput) isLessonText() bool {
 	if s.isTrace || s.link != "" {
 		return false
 	}
-	if _, err := lessons.Parse(s.text); err == nil || pageWithRunPattern.MatchString(s.text) {
-		return true
-	}
-	// A scenario may be surrounded by prose that happens to have such a label.
-	_, err := scenario.Parse(s.name, s.text, nil)
-	return err != nil && lessonPartPattern.MatchString(s.text)
+	_, err := lessons.Parse(s.text)
+	return err == nil || pageWithRunPattern.MatchString(s.text) ||
+		lessonPartPattern.MatchString(s.text)
 }
 
 // readLesson parses and checks the lesson in s, and prints its warnings. As in the editor, a lesson
@@ -44,25 +40,9 @@ func (s *scenarioInput) readLesson() (lessons.Path, error) {
 	return checked.report()
 }
 
-// lessonOrScenarioFragment returns the fragment of a link to a text that looks like a lesson.
-func (s *scenarioInput) lessonOrScenarioFragment() (string, error) {
-	checked, err := checkLesson(s.name, s.text)
-	if err != nil {
-		return "", err
-	}
-
-	// A scenario below a heading cannot be told from a one-page lesson with a mistake, so link the
-	// scenario, and name the mistake.
-	f, err := scenario.Parse(s.name, s.text, scenario.Known())
-	if err == nil && len(checked.errors) > 0 {
-		fmt.Fprintf(os.Stderr,
-			"synod: warning: the link holds only the scenario, because the text is not a valid lesson: %v\n",
-			checked.errors[0])
-		printWarnings(f.Warnings)
-		return link.Link{Text: scenario.Format(f)}.String(), nil
-	}
-
-	_, err = checked.report()
+// lessonFileFragment returns the fragment of a link to the Markdown of a lesson.
+func (s *scenarioInput) lessonFileFragment() (string, error) {
+	_, err := s.readLesson()
 	return lessonFragment(link.Link{Text: s.text}), err
 }
 

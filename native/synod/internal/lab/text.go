@@ -164,7 +164,7 @@ func shareLinkFragment(arg string) (string, error) {
 		return s.traceURLFragment()
 	}
 	if s.isLessonText() {
-		return s.lessonOrScenarioFragment()
+		return s.lessonFileFragment()
 	}
 	f, err := s.parse()
 	if err != nil {

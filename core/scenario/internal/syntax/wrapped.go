@@ -10,30 +10,30 @@ const (
 	maxLineJoinAttempts = 12 // the number of joins to try; each one parses the whole text again
 )
 
-// wrappedLineJoiner tries to fix the errors of a text by joining lines that a program, such as a
+// wrappedLineJoiner tests whether the errors of a text are due to lines that a program, such as a
 // mail client, has wrapped.
 type wrappedLineJoiner struct {
 	fileName   string
 	vocabulary *Vocabulary
 	lines      []string // a joined line replaces its first part, and its other parts become empty
-	file       *File
 	errs       Errors
 	attempts   int // the number of joins tried so far
 }
 
-// rejoinWrappedLines parses a text with errors again, on the assumption that some lines were
-// wrapped. Lines that are valid together but not separately are joined, and the file gets a
-// warning. If the text stays invalid, the errors mention wrapping where it is a possible cause.
-func rejoinWrappedLines(errs Errors, name, text string, v *Vocabulary) (*File, Errors) {
+// explainWrappedLines improves the errors of a text. Where lines are valid together but not
+// separately, each continuation gets an error with the topic "wrapped" instead. The other errors
+// mention wrapping where it is a possible cause.
+func explainWrappedLines(errs Errors, name, text string, v *Vocabulary) Errors {
 	text, err := decodeToUTF8(text)
-	if err != nil || len(text) > MaxTextBytes {
-		return nil, errs
+	lines := strings.Split(text, "\n")
+	if err != nil || len(text) > MaxTextBytes || pastedTextError(lines) != nil {
+		return errs
 	}
 
 	w := &wrappedLineJoiner{
 		fileName:   name,
 		vocabulary: v,
-		lines:      strings.Split(text, "\n"),
+		lines:      lines,
 		errs:       errs,
 	}
 	var joints Errors
@@ -41,24 +41,21 @@ func rejoinWrappedLines(errs Errors, name, text string, v *Vocabulary) (*File, E
 		if !w.hasError(line) {
 			continue
 		}
-		if last := w.joinWithFollowing(line); last > 0 {
+		for last := w.joinWithFollowing(line); line < last; line++ {
 			joints = append(joints, &Error{
 				File:    name,
 				Pos:     Pos{line + 1, 1},
-				Problem: "this line looks wrapped, so both parts are read as one line",
+				Problem: "this line looks wrapped, because it continues the one above",
 				Wanted:  "both parts on one line",
+				Topic:   "wrapped",
 			})
-			line = last
 		}
 	}
 
-	if len(w.errs) > 0 {
-		w.addErrorHints()
-		return nil, w.errs
-	}
-
-	w.file.Warnings = append(joints, w.file.Warnings...)
-	return w.file, nil
+	w.addErrorHints()
+	errs = append(joints, w.errs...)
+	slices.SortStableFunc(errs, func(a, b *Error) int { return a.Pos.Line - b.Pos.Line })
+	return errs[:min(len(errs), MaxErrors)]
 }
 
 func (w *wrappedLineJoiner) hasError(line int) bool {
@@ -78,7 +75,6 @@ func (w *wrappedLineJoiner) joinWithFollowing(line int) (last int) {
 		}
 		if joined := w.join(line, last); joined != nil {
 			w.lines = joined.lines
-			w.file = joined.file
 			w.errs = joined.errs
 			return last
 		}
@@ -94,7 +90,7 @@ func (w *wrappedLineJoiner) join(first, last int) *wrappedLineJoiner {
 	}
 	lines := slices.Clone(w.lines)
 	for i := first; i < last; i++ {
-		below := w.unquotedLine(i)
+		below := w.trimmedLine(i)
 		if isBlankLine(below) || strings.HasPrefix(below, "#") {
 			return nil
 		}
@@ -103,7 +99,7 @@ func (w *wrappedLineJoiner) join(first, last int) *wrappedLineJoiner {
 	}
 	w.attempts++
 	joined := &wrappedLineJoiner{lines: lines}
-	joined.file, joined.errs = parseNormalized(w.fileName, strings.Join(lines, "\n"), w.vocabulary)
+	_, joined.errs = parseNormalized(w.fileName, strings.Join(lines, "\n"), w.vocabulary)
 	for line := first; line <= last; line++ {
 		if joined.hasError(line) {
 			return nil
@@ -112,11 +108,10 @@ func (w *wrappedLineJoiner) join(first, last int) *wrappedLineJoiner {
 	return joined
 }
 
-// unquotedLine returns the line with index i, counted from 0, without its `>` quoting and
-// surrounding spaces.
-func (w *wrappedLineJoiner) unquotedLine(i int) string {
-	return strings.TrimSpace(w.lines[i][blockquoteMarkerLen(w.lines[i]):])
-}
+// trimmedLine returns the line with index i, counted from 0, without its surrounding spaces.
+func (w *wrappedLineJoiner) trimmedLine(i int) string { return strings.TrimSpace(w.lines[i]) }
+
+func isBlankLine(line string) bool { return strings.TrimLeftFunc(line, isSpaceOrInvisible) == "" }
 
 // addErrorHints adds a hint to each remaining error that a wrapped line could have caused.
 func (w *wrappedLineJoiner) addErrorHints() {
@@ -142,7 +137,7 @@ func (w *wrappedLineJoiner) addErrorHints() {
 // endsInFreeText reports whether a line ends in a title, a description or a comment. Joining
 // anything to such a line succeeds, so success is no evidence of wrapping.
 func (w *wrappedLineJoiner) endsInFreeText(line int) bool {
-	first, _, _ := strings.Cut(w.unquotedLine(line-1), " ")
+	first, _, _ := strings.Cut(w.trimmedLine(line-1), " ")
 	return findIgnoringCase([]string{"title", "about", "case"}, first) != "" ||
 		strings.Contains(w.lines[line-1], "#")
 }
