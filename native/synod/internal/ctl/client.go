@@ -35,7 +35,8 @@ var reconnectParams = grpc.ConnectParams{
 }
 
 // newClient connects and logs in as etcdctl would with the flags of a detached command.
-func (f *ctlFlags) newClient(flags *pflag.FlagSet) (*clientv3.Client, error) {
+func (f *ctlFlags) newClient(flags *pflag.FlagSet,
+	options ...grpc.DialOption) (*clientv3.Client, error) {
 	spec, err := f.clientSpec(flags)
 	if err != nil {
 		return nil, cli.Failed(err)
@@ -54,6 +55,7 @@ func (f *ctlFlags) newClient(flags *pflag.FlagSet) (*clientv3.Client, error) {
 		return nil, badArgs(err)
 	}
 	config.DialOptions = append(config.DialOptions, grpc.WithConnectParams(reconnectParams))
+	config.DialOptions = append(config.DialOptions, options...)
 	client, err := clientv3.New(*config)
 	if err != nil {
 		return nil, &cli.Exit{Code: cobrautl.ExitBadConnection, Err: err}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -15,7 +16,10 @@ const (
 	renewalsPerTTL = 10
 	// retryInterval is the longest wait before a request that has not succeeded is sent again.
 	retryInterval = 250 * time.Millisecond
-	// maxRenewalTime limits the number of unanswered renewals.
+	// maxPatience is the longest wait for a renewal before another stream is tried. A healthy node
+	// may hold a renewal briefly, to batch it with others.
+	maxPatience = time.Second
+	// maxRenewalTime limits the number of streams that wait for an answer.
 	maxRenewalTime = 10 * time.Second
 )
 
@@ -25,6 +29,7 @@ var errLeaseEnded = errors.New("its lease has expired or was revoked")
 // client does not: it counts from the arrival of a response, and notices the end a second late.
 type lease struct {
 	client  *clientv3.Client
+	login   *lastLogin // of the client
 	id      clientv3.LeaseID
 	ttl     time.Duration
 	renewed chan struct{} // receives a value after each renewal
@@ -33,7 +38,8 @@ type lease struct {
 	renewedAt time.Time // when the newest acknowledged request was sent
 }
 
-func grantLease(ctx context.Context, client *clientv3.Client, seconds int) (*lease, error) {
+func grantLease(ctx context.Context, client *clientv3.Client, login *lastLogin,
+	seconds int) (*lease, error) {
 	sent := time.Now()
 	granted, err := client.Grant(ctx, int64(seconds))
 	if err != nil {
@@ -41,6 +47,7 @@ func grantLease(ctx context.Context, client *clientv3.Client, seconds int) (*lea
 	}
 	return &lease{
 		client:    client,
+		login:     login,
 		id:        granted.ID,
 		ttl:       time.Duration(granted.TTL) * time.Second,
 		renewed:   make(chan struct{}, 1),
@@ -58,32 +65,66 @@ func (l *lease) remaining() time.Duration {
 // keepAlive renews the lease until ctx is done. It calls lose if the lease no longer exists.
 func (l *lease) keepAlive(ctx context.Context, lose context.CancelCauseFunc) {
 	interval := l.ttl / renewalsPerTTL
+	overdueAfter := interval + min(interval, maxPatience)
 	for {
-		// A renewal may be stuck at a frozen node, so the next one does not wait for it. The client
-		// uses its nodes in turn.
-		wait := interval - (l.ttl - l.remaining())
-		if wait <= 0 {
-			go l.renew(ctx, lose)
-			wait = min(interval, retryInterval)
-		}
-		if !sleep(ctx, wait) {
+		go l.renewOnNewStream(ctx, lose)
+		if !sleep(ctx, min(interval, retryInterval)) {
 			return
+		}
+
+		// A stream may be stuck at a frozen node, so the next one does not wait for its end. The
+		// client uses its nodes in turn.
+		for l.ttl-l.remaining() < overdueAfter {
+			if !sleep(ctx, overdueAfter-(l.ttl-l.remaining())) {
+				return
+			}
 		}
 	}
 }
 
-func (l *lease) renew(ctx context.Context, lose context.CancelCauseFunc) {
-	ctx, cancel := context.WithTimeout(ctx, min(l.ttl, maxRenewalTime))
+// renewOnNewStream renews the lease until its stream fails, or another stream has taken over.
+func (l *lease) renewOnNewStream(ctx context.Context, lose context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	sent := time.Now()
-	_, err := l.client.KeepAliveOnce(ctx, l.id)
-	if errors.Is(err, rpctypes.ErrLeaseNotFound) {
-		lose(errLeaseEnded)
-	}
+	limit := min(l.ttl, maxRenewalTime)
+	timeout := time.AfterFunc(limit, cancel)
+	defer timeout.Stop()
+
+	stream, err := pb.NewLeaseClient(l.client.ActiveConnection()).LeaseKeepAlive(withLastLogin(ctx))
 	if err != nil {
 		return
 	}
 
+	for {
+		sent := time.Now()
+		_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(l.id)}) // Recv returns the cause
+		response, err := stream.Recv()
+		if err != nil {
+			l.login.forgetIfRefused(err)
+			return
+		}
+		if response.TTL <= 0 {
+			lose(errLeaseEnded)
+			return
+		}
+		l.confirm(sent)
+
+		timeout.Stop()
+		if !sleep(ctx, l.ttl/renewalsPerTTL-time.Since(sent)) || l.isRenewedAfter(sent) {
+			return
+		}
+		timeout.Reset(limit)
+	}
+}
+
+func (l *lease) isRenewedAfter(t time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.renewedAt.After(t)
+}
+
+// confirm records that the cluster has acknowledged the renewal that was sent at a time.
+func (l *lease) confirm(sent time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if sent.After(l.renewedAt) {

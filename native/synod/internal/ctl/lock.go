@@ -62,11 +62,12 @@ func (f *ctlFlags) runLock(c *cobra.Command, args []string) error {
 		ttl = lockTTL // as in etcd's client, this asks for a default
 	}
 
-	client, err := f.newClient(c.Flags())
+	login := new(lastLogin)
+	client, err := f.newClient(c.Flags(), login.dialOption())
 	if err != nil {
 		return err
 	}
-	m, err := newMutex(context.Background(), client, args[0], ttl)
+	m, err := newMutex(context.Background(), client, login, args[0], ttl)
 	if err != nil {
 		return requestFailed(err)
 	}

@@ -26,8 +26,9 @@ type mutex struct {
 }
 
 // newMutex returns a contender for a lock, with a lease of its own.
-func newMutex(ctx context.Context, client *clientv3.Client, name string, ttl int) (*mutex, error) {
-	l, err := grantLease(ctx, client, ttl)
+func newMutex(ctx context.Context, client *clientv3.Client, login *lastLogin, name string,
+	ttl int) (*mutex, error) {
+	l, err := grantLease(ctx, client, login, ttl)
 	if err != nil {
 		return nil, err
 	}
