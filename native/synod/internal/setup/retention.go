@@ -62,14 +62,13 @@ func (r retention) combine(other retention) retention {
 	return keepEverything // one counts time, and the other revisions
 }
 
-// findRetention sets p.Retention from the administrator's settings. Unless those have a choice of
-// the operator's, it also asks the nodes' folders that are on this machine.
+// findRetention sets p.Retention from the administrator's settings, and from the nodes' folders
+// that are on this machine. Any of them may be out of date, so the longest choice wins.
 func (p *plan) findRetention(admin map[string]string) error {
 	var found []retention
 	if admin[cli.RetentionFlag] != "" {
 		r, err := retentionIn(p.Admin, admin)
-		if err != nil || !r.isDefault() {
-			p.Retention = r
+		if err != nil {
 			return err
 		}
 		found = append(found, r)
