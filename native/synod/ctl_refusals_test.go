@@ -96,6 +96,14 @@ func TestSnapshotSaveNeedsANodeThatIsUpToDate(t *testing.T) {
 	require.Equal(t, []string{file, file + ".part"}, left)
 }
 
+func TestSnapshotSaveRefusesANameOfTheNode(t *testing.T) {
+	t.Parallel()
+	c := newLoneNode(t)
+	save := "ctl snapshot save --endpoint " + c.addrs[0].client + " " + c.dataDir(1)
+	require.Contains(t, runLine(t, cli.ExitBad, save+"/spare"), "choose another name")
+	runLine(t, 0, save+"/spare.db")
+}
+
 func TestFirstStartInEtcdsDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -99,14 +98,11 @@ func createPartFor(name string) (*os.File, error) {
 	if err := checkNameIsFree(name); err != nil {
 		return nil, err
 	}
-	dir := filepath.Dir(name)
-	if datafile.IsOwn(filepath.Base(name)) && datafile.HoldsData(dir) == datafile.Yes {
-		return nil, cli.BadInputf(
-			"%s is a name that the node in that directory uses, so it would delete the backup; choose another name",
-			name)
+	if err := cli.CheckBackupName(name); err != nil {
+		return nil, err
 	}
 
-	file, err := os.CreateTemp(dir, filepath.Base(name)+".*.part")
+	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part")
 	return file, cli.BadInput(err)
 }
 

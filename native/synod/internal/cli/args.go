@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -102,6 +103,16 @@ func describeUnexpandedShellSyntax(value string) string {
 func CheckHistoryMinimum(d time.Duration) error {
 	if (d != 0 && d < time.Second) || d > 8760*time.Hour {
 		return fmt.Errorf("--auto-compaction-minimum %v: must be 0, or from 1s to 8760h", d)
+	}
+	return nil
+}
+
+// CheckBackupName refuses a path that a node may delete or overwrite, or that holds its data.
+func CheckBackupName(path string) error {
+	if datafile.IsOwn(filepath.Base(path)) && datafile.HoldsData(filepath.Dir(path)) == datafile.Yes {
+		return BadInputf(
+			"%s is a name that the node in that directory uses, so it would delete the backup; choose another name",
+			path)
 	}
 	return nil
 }

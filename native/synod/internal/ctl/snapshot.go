@@ -29,6 +29,10 @@ func (f *ctlFlags) runSnapshotSave(c *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return badArgs(errors.New("snapshot save takes one argument: the file to write"))
 	}
+	if err := cli.CheckBackupName(args[0]); err != nil {
+		return err
+	}
+
 	client, err := f.newClient(c.Flags())
 	if err != nil {
 		return err
