@@ -43,7 +43,7 @@ func metadataLookupFunc(ctx context.Context) func(name string) string {
 
 // identifyCaller identifies the caller from the users and tokens in a, without blocking. While
 // authentication is disabled it returns the zero Caller, anonymousCaller. Commands then carry no
-// caller, so older nodes can execute them too.
+// caller.
 func (b serviceBase) identifyCaller(ctx context.Context, a *kv.Auth, header func(string) string) (
 	c kv.Caller, code kv.Code) {
 	if !a.Enabled() {

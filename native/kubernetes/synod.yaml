@@ -2,7 +2,7 @@
 # ../docs/containers.md explains how to create the secret, and how to scale and upgrade.
 #
 # Before you apply this file to a cluster that has the manifest of release 0.5 or earlier, follow
-# "Updating an older manifest" on that page.
+# "On Kubernetes" in ../docs/upgrade-older.md.
 apiVersion: v1
 kind: Service
 metadata:

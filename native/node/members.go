@@ -57,8 +57,7 @@ type ChangeError = request.ChangeError
 // chosen; keep a removed node running until a later write has succeeded.
 //
 // A removed node is also excluded: it is not listed as a member, receives no more data, and answers
-// its clients with ErrRemoved. Exclusion requires feature level 4, so it is delayed while a voter
-// is down or runs an older version. Add and PlanMember lift the exclusion.
+// its clients with ErrRemoved. Add and PlanMember lift the exclusion.
 func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
 	return n.engine.Change(ctx, member.Change{
 		Op:      member.Op(c.Op),

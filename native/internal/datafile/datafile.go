@@ -30,8 +30,7 @@
 //   - INCOMPLETE (request/readiness.go): This disk has never held the complete state.
 //   - OVERWRITING (storage/machine.go): A machine on disk is restoring a snapshot.
 //   - QUOTA (native/node/quota.go): The quota includes the overhead of keys and versions.
-//   - RESTORED (storage/restored.go): The cluster that `synod restore` created has not reached its
-//     initial feature level yet.
+//   - RESTORED (storage/restored.go): No node has started since the key-value store was restored.
 //   - RESTORING (backup/restoredir.go), survivor-… (backup/copy.go): A restore is unfinished, or
 //     no node has started since package rsm restored the directory.
 package datafile

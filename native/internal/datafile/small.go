@@ -23,7 +23,7 @@ const (
 	// Removals holds the removals of members that are not in the replicated state yet.
 	Removals = "REMOVALS"
 	// Restored is an empty file that marks a restored directory of the key-value store, until
-	// its new cluster has reached its initial feature level.
+	// its node first starts.
 	Restored = "RESTORED"
 	// Results holds a digest of the results that a user's machine has computed.
 	Results = "RESULTS"

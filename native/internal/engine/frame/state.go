@@ -15,8 +15,7 @@ type StateReport struct {
 	Same, Other paxos.NodeSet
 }
 
-// SuspectHash is the Hash, at Slot 0, of a node whose results differ after a restart. Releases up
-// to 0.6 ignore any hash at that slot.
+// SuspectHash is the Hash, at Slot 0, of a node whose results differ after a restart.
 const SuspectHash = 1
 
 // Suspect reports whether the sender's results differ after a restart.

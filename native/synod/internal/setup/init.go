@@ -94,7 +94,7 @@ for a drill, copy admin into another directory first, and name the copy with --c
 	flags := c.Flags()
 	flags.StringVar(&p.Cluster, "cluster", "synod", "permanent `NAME` of a new cluster")
 	flags.StringVar(&p.HistoryMinimum, minimumFlag, "10m",
-		"`DURATION` of history that a new cluster keeps even near its quota; with 0, it keeps the whole day and refuses writes instead, and release 0.6 can read the folders")
+		"`DURATION` of history that a new cluster keeps even near its quota; with 0, it keeps the whole day and refuses writes instead")
 	flags.StringVar(&p.dir, "dir", ".", "write the folders into `DIR`")
 	flags.BoolVar(&p.Add, "add", false, "prepare further nodes for an existing cluster")
 	flags.IntVar(&p.subject, "move", 0,

@@ -55,7 +55,7 @@ auto-replace: 5m
 {{- with .HistoryMinimum}}
 
 # Near the quota, discard the oldest history rather than refuse writes, but keep at least this much.
-# Use the same value on all nodes and in the folder admin. Release 0.6 does not know this setting.
+# Use the same value on all nodes and in the folder admin.
 auto-compaction-minimum: {{.}}
 {{- end}}
 
