@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/native/internal/datafile"
 )
@@ -41,22 +40,62 @@ func (l *Log) segmentOwner(seq uint64) ID {
 	return ID{}
 }
 
-// isOtherKindOfFile reports whether the file with a segment's name has neither the first bytes nor
-// the size of a segment. Damage changes only one of the two.
-func (l *Log) isOtherKindOfFile(seq uint64) bool {
-	file, err := l.fs.OpenBuffered(segmentName(seq))
-	if err != nil {
-		return false
+// setAsideOtherKindsOfFile sets aside the files that have only the name of a segment, and returns
+// the numbers of the rest. A name such as log-20261231 would pass for the end of a log with huge
+// gaps. listed is the newest segment in the manifest, or 0 if that is unknown.
+func (l *Log) setAsideOtherKindsOfFile(present []uint64, listed uint64) (own []uint64, err error) {
+	// The next segment exists before the manifest lists it.
+	if len(present) == 0 || present[len(present)-1] <= listed+1 {
+		return present, nil
 	}
-	defer file.Close()
 
-	size, err := file.Size()
-	if err != nil || size%blockBytes == 0 {
-		return false
+	newest := max(listed, l.newestEvidentSegment(present))
+	if newest == 0 {
+		newest = present[0] // all evidence is lost, so the log may have begun anywhere
 	}
-	head := make([]byte, min(size, int64(len(segmentMagic))))
-	_, err = file.ReadAt(head, 0)
-	return err == nil && !strings.HasPrefix(segmentMagic, string(head))
+
+	for _, seq := range present {
+		if seq <= newest+1 || l.mayBeDamagedSegment(seq, newest) {
+			own = append(own, seq)
+			newest = max(newest, seq)
+			continue
+		}
+
+		l.opt.Logger.Warn("setting aside a file that has the name of a log file, but is none",
+			"dir", l.dir, "file", segmentName(seq))
+		if err := setAsideForeignFile(l.fs, segmentName(seq)); err != nil {
+			return nil, err
+		}
+	}
+	return own, nil
+}
+
+// newestEvidentSegment returns the highest number that a summary or a valid header has, or 0.
+func (l *Log) newestEvidentSegment(present []uint64) (newest uint64) {
+	for _, summary := range l.readableSummaries() {
+		newest = max(newest, summary.newestSegment())
+	}
+	for _, seq := range slices.Backward(present) {
+		if seq > newest && l.segmentOwner(seq) != (ID{}) {
+			return seq
+		}
+	}
+	return newest
+}
+
+// mayBeDamagedSegment applies datafile.MayBeDamagedSegment to a file without a valid header. An
+// unreadable file is judged by its number alone.
+func (l *Log) mayBeDamagedSegment(seq, newest uint64) bool {
+	var head []byte
+	var size int64
+	if file, err := l.fs.OpenBuffered(segmentName(seq)); err == nil {
+		defer file.Close()
+		size, _ = file.Size()
+		head = make([]byte, len(segmentMagic))
+		n, _ := file.ReadAt(head, 0)
+		head = head[:n]
+	}
+	return datafile.MayBeDamagedSegment(head, size, seq, newest)
 }
 
 // setAsideIfForeign renames the file with a segment's name if it belongs to another disk, and
@@ -73,13 +112,21 @@ func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
 	return true, setAsideForeignFile(l.fs, segmentName(seq))
 }
 
-// summaryOwners returns the disk IDs in the readable copies of the summary.
-func (l *Log) summaryOwners() (all []ID) {
+// readableSummaries returns the intact copies of the summary, whichever disk they belong to.
+func (l *Log) readableSummaries() (all []*logSummaryFile) {
 	for _, name := range datafile.Summaries {
 		b, _ := readSmallFile(l.fs, name) // readSummaryFiles reports the error
 		if f := parseSummaryFile(b); f != nil {
-			all = append(all, f.diskID)
+			all = append(all, f)
 		}
+	}
+	return all
+}
+
+// summaryOwners returns the disk IDs in the readable copies of the summary.
+func (l *Log) summaryOwners() (all []ID) {
+	for _, summary := range l.readableSummaries() {
+		all = append(all, summary.diskID)
 	}
 	return all
 }
@@ -124,16 +171,6 @@ func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error)
 	}
 
 	for i, seq := range present {
-		// A name with a date, such as log-20261231, would pass for the end of a log with huge gaps.
-		if seq > m.newestSegment+1 && l.isOtherKindOfFile(seq) {
-			l.opt.Logger.Warn("setting aside a file that has the name of a log file, but is none",
-				"dir", l.dir, "file", segmentName(seq))
-			if err := setAsideForeignFile(l.fs, segmentName(seq)); err != nil {
-				return nil, err
-			}
-			continue
-		}
-
 		if segments[i] == m.id || segments[i] == (ID{}) {
 			own = append(own, seq)
 			continue

@@ -73,6 +73,13 @@ func (l *Log) recordSkippedDamage(damage error) {
 // other disks from the list of segment numbers.
 func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bool, err error) {
 	m, found, damage := readManifest(l.fs)
+	if damage != nil && !errors.As(damage, new(*CorruptError)) {
+		return nil, false, damage
+	}
+	if *numbers, err = l.setAsideOtherKindsOfFile(*numbers, m.newestSegment); err != nil {
+		return nil, false, err
+	}
+
 	if damage == nil && found {
 		*numbers, damage = l.checkOwner(m, *numbers)
 	}

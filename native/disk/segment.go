@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	segmentMagic            = "synodlg1"
+	segmentMagic            = datafile.SegmentMagic
 	segmentHeaderFixedBytes = 56 // bytes before the header record
 	headerCRCBytes          = 4  // bytes of the CRC after the header record
 

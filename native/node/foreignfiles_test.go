@@ -67,7 +67,7 @@ func TestFirstStartRenamesAndLogsFilesThatHaveItsNames(t *testing.T) {
 		"LOCK", "probe", "next", "spare", "ballast", "snapshot.new", "snapshot.part", "DISK.new",
 		"ADDRESSES", "HISTORY", "DIVERGED", "WRITERS.new", "SUMMARY-1", "log-00000001",
 		"log-20261231", disk.SnapshotName(7), "export-snapshot.new", "damaged-log-00000001",
-		"flight-0000000001.events",
+		"flight-0000000001.events", "RESTORING",
 	}
 	c := newCluster(t, 1, nil)
 	c.plantFiles(names...)
@@ -86,6 +86,19 @@ func TestFirstStartRenamesAndLogsFilesThatHaveItsNames(t *testing.T) {
 	c.start(1)
 	require.EqualValues(t, 1, c.execute(1, get("k")).Count)
 	c.requirePlanted("foreign-", names...)
+}
+
+func TestFirstStartDoesNotTakeAnEmptyDatedFileForItsLog(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	testenv.WriteFile(t, filepath.Join(c.dir(1), "log-20261231"), nil)
+	testenv.WriteFile(t, filepath.Join(c.dir(1), "log-20261230"), []byte("synod started"))
+	c.plantFiles("next")
+
+	c.start(1)
+	c.execute(1, put("k", "v"))
+	c.requirePlanted("foreign-", "next")
+	require.FileExists(t, filepath.Join(c.dir(1), "foreign-log-20261231"))
 }
 
 func TestFirstStartReplacesTheRemainsOfAnInterruptedOne(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // This file protects other people's files that happen to have one of a node's names.
@@ -80,6 +82,11 @@ func ClaimNames(dir Directory, path string, needs func(name string) bool, log *s
 
 // foreignFiles returns those of the needed names whose files no node has written.
 func foreignFiles(path string, names []string, needs func(string) bool) ([]string, error) {
+	// The copy of a survivor is data too. Its marker must stay, even if the plan in it is damaged.
+	if slices.Contains(names, Restoring) && slices.Contains(names, SurvivorPrefix+Manifest) {
+		return nil, nil
+	}
+
 	var foreign []string
 	wasLocked := false
 	for _, name := range names {
@@ -112,7 +119,29 @@ const (
 	// magic begins the manifest, and every segment, summary and snapshot.
 	magic      = "synod"
 	blockBytes = 4096
+
+	// SegmentMagic begins every segment.
+	SegmentMagic = "synodlg1"
+	// maxSegmentGap is far more than the number of consecutive segments that damage hides, and far
+	// less than a date.
+	maxSegmentGap = 1000
 )
+
+// MayBeDamagedSegment reports whether a file that has a segment's name, but no valid header, may
+// belong to the log. head holds its first bytes, and number is the one in its name. newest is the
+// highest number that the log is known to have reached.
+//
+// A segment gets its name only once its header is durable, so it is never found half created.
+func MayBeDamagedSegment(head []byte, size int64, number, newest uint64) bool {
+	// The content cannot tell an empty log-20261231 from a truncated segment, but the number can.
+	if number > newest+maxSegmentGap {
+		return false
+	}
+
+	// Damage changes either the first bytes or the size.
+	head = head[:min(len(head), len(SegmentMagic))]
+	return size%blockBytes == 0 || strings.HasPrefix(SegmentMagic, string(head))
+}
 
 // lockContent matches a process ID, or what a power cut leaves of it.
 var lockContent = regexp.MustCompile(`^[\d\x00]{0,10}\n?$`)
@@ -127,7 +156,10 @@ func mayBeOwn(path string) (bool, error) {
 	}
 
 	// An unreadable file may be a damaged part of the log, or locked. Opening the log reports that.
-	ownIfUnreadable := IsData(name) || name == Lock
+	ownIfUnreadable := IsData(name) || name == Lock || name == Restoring
+	if IsSegment(name) {
+		ownIfUnreadable = MayBeDamagedSegment(nil, 0, segmentNumber(name), 0)
+	}
 	file, err := os.Open(path)
 	if err != nil {
 		return ownIfUnreadable, nil
@@ -148,11 +180,21 @@ func mayBeOwn(path string) (bool, error) {
 		// A node that has lost its log still finds its cluster through this file.
 		return bytes.Contains(head, []byte(`"version"`)) && bytes.Contains(head, []byte(`"nodes"`)), nil
 	case IsSegment(name):
-		return hasMagic || info.Size()%blockBytes == 0, nil // a damaged header keeps the size
+		isIntact := bytes.HasPrefix(head, []byte(SegmentMagic))
+		return isIntact || MayBeDamagedSegment(head, info.Size(), segmentNumber(name), 0), nil
+	case name == Restoring:
+		isPlan := bytes.HasPrefix(head, []byte(`{"node":`)) && bytes.Contains(head, []byte(`"slot":`))
+		return len(head) == 0 || isPlan, nil
 	case IsData(name), name == Probe, name == NextSegment, name == Manifest+UnfinishedSuffix:
 		return hasMagic || isBlank(content), nil
 	}
 	return false, nil // a node writes its other files only after the manifest
+}
+
+// segmentNumber returns the number in a segment's name, or the largest number if that overflows.
+func segmentNumber(name string) uint64 {
+	number, _ := strconv.ParseUint(strings.TrimPrefix(name, SegmentPrefix), 10, 64)
+	return number
 }
 
 // isBlank reports whether r holds only zeros, like a file whose space has only been reserved.

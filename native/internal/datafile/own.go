@@ -19,7 +19,7 @@ var (
 
 // workFiles are written in place.
 var workFiles = []string{
-	Lock, Probe, NextSegment, SpareSegment, Ballast, TempSnapshot, IncomingSnapshot,
+	Lock, Probe, NextSegment, SpareSegment, Ballast, TempSnapshot, IncomingSnapshot, Restoring,
 }
 
 // replacedFiles are first written under a name that ends with UnfinishedSuffix.

@@ -7,7 +7,7 @@
 // A new group has one voter, and its ID is derived from the random ID of that voter's new disk. No
 // two restores therefore produce the same group. Its directory holds an empty log and one snapshot,
 // which is written last. Until then, a marker file makes [Finish] refuse the directory, and allows
-// a repeated restore to start over. [ResumeAt] chooses the slot of that snapshot.
+// a repeated restore to start over. [Resume] chooses the slot of that snapshot.
 //
 // The state of a survivor is a snapshot followed by commands, which only the user's machine can
 // execute. [Recover] therefore copies the survivor's files into the new directory, and [Finish]

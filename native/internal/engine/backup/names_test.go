@@ -1,10 +1,13 @@
 package backup
 
 import (
+	"encoding/json"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -80,5 +83,33 @@ func TestFirstRestoreRefusesAFileThatItWouldReplace(t *testing.T) {
 		d := diskWith(t, name)
 		require.ErrorAs(t, work(d.Mount()), new(*base.MismatchError), name)
 		requireKept(t, d, name)
+	}
+}
+
+func TestFirstStartRenamesOnlyAForeignMarker(t *testing.T) {
+	finishWith := func(files map[string]string) (dir string, err error) {
+		c := config(nil)
+		c.Dir = t.TempDir()
+		for name, content := range files {
+			testenv.WriteFile(t, filepath.Join(c.Dir, name), []byte(content))
+		}
+		return c.Dir, Finish(c, new(textMachine))
+	}
+
+	dir, err := finishWith(map[string]string{datafile.Restoring: "my notes"})
+	require.NoError(t, err)
+	require.Equal(t, "my notes", string(testenv.ReadFile(t, filepath.Join(dir, "foreign-RESTORING"))))
+
+	plan, err := json.Marshal(recoveryPlan{Node: 1, Cluster: "test", Slot: 3})
+	require.NoError(t, err)
+	for _, files := range []map[string]string{
+		{datafile.Restoring: ""},
+		{datafile.Restoring: string(plan)},
+		{datafile.Restoring: "damaged", "survivor-DISK": ""},
+		{datafile.Restoring: "damaged", datafile.Manifest: placeholderManifest},
+	} {
+		dir, err := finishWith(files)
+		require.Error(t, err, files)
+		require.FileExists(t, filepath.Join(dir, datafile.Restoring))
 	}
 }

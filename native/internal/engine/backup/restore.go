@@ -121,6 +121,9 @@ func Finish(c base.Config, user plain.UserMachine) error {
 	if err != nil {
 		return err
 	}
+	if err := t.claimNames(&c); err != nil {
+		return err
+	}
 	if s, err := t.detectRestoreStage(); err != nil || s == stageEmptyDir || s == stageOccupiedDir {
 		return err
 	}

@@ -38,6 +38,14 @@ func openRestoreTarget(c *base.Config) (t restoreTarget, err error) {
 // Lock does nothing, because this package holds the lock of t.FS for longer than the log is open.
 func (t restoreTarget) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
+// claimNames sets aside other people's files that would be overwritten, or taken for a restore's.
+func (t restoreTarget) claimNames(c *base.Config) error {
+	if c.Files != nil {
+		return nil // a simulated disk has no other users
+	}
+	return datafile.ClaimNames(t, c.Dir, datafile.IsOwn, c.Logger)
+}
+
 // A restoreStage says how far the bootstrap of a group has come in a directory.
 type restoreStage int
 
@@ -142,10 +150,8 @@ func populateRestoreTarget(c *base.Config, check func(t restoreTarget, dir strin
 	if err := check(t, c.Dir); err != nil {
 		return err
 	}
-	if c.Files == nil {
-		if err := datafile.ClaimNames(t, c.Dir, datafile.IsOwn, c.Logger); err != nil {
-			return err
-		}
+	if err := t.claimNames(c); err != nil {
+		return err
 	}
 	lock, err := t.FS.Lock()
 	if err != nil {
@@ -210,7 +216,7 @@ func (t restoreTarget) removeRestore() error {
 func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
 	c.Join = false
-	next, _ := ResumeAt(Now(&c), int64(last), 0)
+	next := Resume(&c, int64(last), 0)
 	return t.createLog(ctx, c, paxos.Slot(next), state, nil)
 }
 

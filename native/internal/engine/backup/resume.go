@@ -26,13 +26,32 @@ const (
 	day      = int64(24 * time.Hour / time.Microsecond)
 )
 
-// ResumeAt returns the revision or slot at which a cluster resumes, if it is restored now from data
+// Resume returns the revision or slot at which a cluster resumes, if it is restored now from data
+// that ends at last. The result is at least last+minimum. If a later restore could resume below it,
+// Resume logs a warning. It uses the fields Env and Logger of c, if they are set.
+func Resume(c *base.Config, last, minimum int64) int64 {
+	now := time.Now()
+	if c.Env != nil {
+		now = c.Env.Now()
+	}
+
+	next, followsClock := resumeAt(now, last, minimum)
+	if !followsClock && c.Logger != nil {
+		c.Logger.Warn(offClockWarning, "clock", now.UTC().Format(time.RFC3339), "backup", last,
+			"resumed", next)
+	}
+	return next
+}
+
+const offClockWarning = "the new revision or slot does not follow the clock, so a later restore could resume below it: the clock is wrong, or this or an earlier restore went ahead of it; check the clock, and make a backup of the new cluster"
+
+// resumeAt returns the revision or slot at which a cluster resumes, if it is restored now from data
 // that ends at last. The result is at least last+minimum. For the same data, it rises with the time
 // even if the minimum decides it. If the clock is wrong, it does so for a day at a time.
 //
 // followsClock is false if the result is not the clock's own number. A later restore of other data
 // may then resume below it.
-func ResumeAt(now time.Time, last, minimum int64) (next int64, followsClock bool) {
+func resumeAt(now time.Time, last, minimum int64) (next int64, followsClock bool) {
 	clock := now.UnixMicro() - clockEpoch
 	gap := clock - last
 
@@ -46,12 +65,4 @@ func ResumeAt(now time.Time, last, minimum int64) (next int64, followsClock bool
 	// A bare minimum would give two restores of one file the same number.
 	next = last + max(gap, minimum+gap/2)
 	return next, next == clock
-}
-
-// Now returns the time for ResumeAt. A simulation replaces it through c.Env.
-func Now(c *base.Config) time.Time {
-	if c.Env == nil {
-		return time.Now()
-	}
-	return c.Env.Now()
 }

@@ -66,6 +66,9 @@ func PrepareStore(c base.Config) error {
 	if s, err := t.detectRestoreStage(); err != nil || !isMarked(s) {
 		return nil
 	}
+	if err := t.claimNames(&c); err != nil {
+		return err
+	}
 
 	lock, err := t.FS.Lock()
 	if err != nil {

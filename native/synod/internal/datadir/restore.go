@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -340,16 +340,16 @@ func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, b *
 		return nil, cli.BadInput(err)
 	}
 
+	config.Logger = warningLogger(c)
+
 	// Unlike node.Restore, this applies the minimum, and needs no second copy of the store's index.
 	revision := last
-	followsClock := false
 	if !f.keepsRevisions {
-		revision, followsClock = backup.ResumeAt(time.Now(), last, f.minimumBump)
+		revision = backup.Resume(&base.Config{Logger: config.Logger}, last, f.minimumBump)
 		b.Compact(revision)
 	}
 	s, _ := b.Store(revision)
 
-	config.Logger = warningLogger(c)
 	err := f.createDataDir(c, func(ctx context.Context) error { return node.Import(ctx, config, s) })
 	if err != nil {
 		return nil, err
@@ -362,11 +362,6 @@ func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, b *
 	}
 	fmt.Fprintf(out, "The data is that of revision %d. The revision was raised, so that watchers reload.\n",
 		last)
-	if !followsClock {
-		fmt.Fprintln(out, "The new revision does not follow this machine's clock, because --bump-revision asks for more,\n"+
-			"or the clock is wrong now or was wrong at an earlier restore. Make a backup of the new cluster,\n"+
-			"because a later restore of an older file could resume below this revision.")
-	}
 	return s, nil
 }
 
