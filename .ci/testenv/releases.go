@@ -3,11 +3,9 @@ package testenv
 import (
 	_ "embed" // for releases.txt
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -66,44 +64,6 @@ func Pinning(t testing.TB) (commit string) {
 		t.Skip("this test runs in `make pin`")
 	}
 	return commit
-}
-
-// A List is a set of lines that every later release must keep, such as exported names. Each release
-// has a file with the lines that it added.
-type List struct {
-	Path  string // of the files, with %s in place of the commit
-	Since string // the first version that has a file
-}
-
-// Lines returns the lines of all releases, each with the version that added it.
-func (l List) Lines(t testing.TB) map[string]string {
-	t.Helper()
-	return l.readReleaseFiles(t, Releases(t, l.Since))
-}
-
-func (l List) readReleaseFiles(t testing.TB, from []Release) map[string]string {
-	t.Helper()
-	lines := map[string]string{}
-	for _, r := range slices.Backward(from) {
-		for line := range strings.Lines(string(ReadFile(t, fmt.Sprintf(l.Path, r.Commit)))) {
-			lines[strings.TrimSpace(line)] = r.Version
-		}
-	}
-	return lines
-}
-
-// Pin writes the file of the release that is being pinned, given all the lines of that release.
-func (l List) Pin(t testing.TB, commit string, lines []string) {
-	t.Helper()
-	all := Releases(t, l.Since)
-	earlier := l.readReleaseFiles(t, all[:len(all)-1])
-	var added []byte
-	for _, line := range slices.Compact(slices.Sorted(slices.Values(lines))) {
-		if earlier[line] == "" {
-			added = fmt.Appendln(added, line)
-		}
-	}
-	WriteFile(t, fmt.Sprintf(l.Path, commit), added)
 }
 
 // ReadFile returns the contents of a file.
