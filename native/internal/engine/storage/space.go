@@ -38,10 +38,13 @@ type Space struct {
 	quorumSpareBytes    int64 // see NoteCluster
 	healthChanged       bool  // the result of Conditions has changed since Changed was called
 
-	fullSince             paxos.Time // since when the log waits for space; 0 if it does not
-	diskStalled           bool
-	votersLowOnSpace      paxos.NodeSet // the voters without space
-	chosenSlotAtLastWrite paxos.Slot    // how far the log was chosen when writes last made progress
+	fullSince   paxos.Time // since when the log waits for space; 0 if it does not
+	diskStalled bool
+	// stallCheckedAt is the time of the last check for a stall, and awakeSince the end of the last
+	// pause between two checks.
+	stallCheckedAt, awakeSince paxos.Time
+	votersLowOnSpace           paxos.NodeSet // the voters without space
+	chosenSlotAtLastWrite      paxos.Slot    // how far the log was chosen when writes last made progress
 
 	belowReserve      atomic.Bool // this disk has less free space than must be reserved
 	anyVoterLow       atomic.Bool // some voter lacks space
@@ -347,7 +350,14 @@ func (sp *Space) updateWriteStallFlag() {
 		sp.chosenSlotAtLastWrite = s.replica.Prefix()
 	}
 
-	stalled := busy > sp.writeStallTimeout()
+	// A process that was suspended during a write has not been waiting for its disk.
+	now := s.loopTurn.Now
+	if time.Duration(now-sp.stallCheckedAt) > sp.writeStallTimeout()/2 && !sp.diskStalled {
+		sp.awakeSince = now
+	}
+	sp.stallCheckedAt = now
+
+	stalled := min(busy, time.Duration(now-sp.awakeSince)) > sp.writeStallTimeout()
 	if stalled == sp.diskStalled {
 		return
 	}
