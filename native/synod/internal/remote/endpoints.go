@@ -17,6 +17,8 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 const (
@@ -177,6 +179,13 @@ func explainSilence(endpoints []string, failures []error) error {
 	slices.Sort(reasons)
 
 	advice := "start the cluster, or name it with --config or --endpoint"
+	// One silent node says nothing about the others, and the default names only node 1.
+	if len(endpoints) == 1 {
+		advice = "if other nodes are running, name them with --endpoint; otherwise " + advice
+	}
+	if slices.Equal(endpoints, []string{cli.DefaultEndpoint}) {
+		advice += "; nodes 2 and 3 of `synod play` are at --endpoint 127.0.0.1:2479,127.0.0.1:2579"
+	}
 	if onlyLookupsFailed {
 		advice = "no host name could be looked up, so check the names, and the name servers (DNS) of this machine"
 	}
