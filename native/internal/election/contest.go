@@ -142,10 +142,10 @@ func (c *contest) arrivesBefore(message, end int) bool {
 }
 
 // findOldLeader takes the highest ballot that has led. A leader that was frozen still uses a lower
-// one when it wakes. An idle cluster records only heartbeats, which the log lacks, and then only the
-// suspicions name the leader.
+// one when it wakes. An idle cluster records only heartbeats, which the log lacks, so the search
+// starts with the first leader. If that is unknown, only the suspicions name one.
 func (c *contest) findOldLeader() {
-	c.old = trace.NoNode
+	c.old = c.firstLeader
 	var highest int64
 	for i := range c.began {
 		x := &c.Records[i]
@@ -156,7 +156,7 @@ func (c *contest) findOldLeader() {
 		case hasLed && isHigher(x.Ballot, highest):
 			highest = x.Ballot
 			c.old = c.owner(x.Ballot)
-		case highest == 0 && c.sawConnectionClose(x):
+		case highest == 0 && c.firstLeader == trace.NoNode && c.sawConnectionClose(x):
 			c.old = x.To
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight"
 )
 
 // Version is the version of the format. The page shows a trace of another version without a replay.
@@ -111,14 +112,13 @@ type Message struct {
 	Fate string `json:"fate,omitempty"`
 }
 
-// Find returns the elections in a log that flight.Merge has written, oldest first. The log's time 0
-// is began. An election that was won before since is left out. The first election that replaces the
-// leader of the pause reports it.
-func Find(log *trace.Log, began, since time.Time, pause Pause) []Election {
-	h := newHistory(log)
+// Find returns the elections in a merged trace, oldest first. An election that was won before since
+// is left out. The first election that replaces the leader of the pause reports it.
+func Find(t *flight.Trace, since time.Time, pause Pause) []Election {
+	h := newHistory(t.Log, t.FirstLeader)
 	var elections []Election
 	for _, c := range h.contests() {
-		wonAt := began.Add(time.Duration(h.at(c.won)) * time.Microsecond)
+		wonAt := t.Began.Add(time.Duration(h.at(c.won)) * time.Microsecond)
 		// A cluster of one node elects its leader without any message.
 		if wonAt.Before(since) || len(c.prepares)+len(c.answers) == 0 {
 			continue
@@ -130,7 +130,7 @@ func Find(log *trace.Log, began, since time.Time, pause Pause) []Election {
 				formatMicros(pause.Length.Microseconds()))
 			pause = Pause{}
 		}
-		elections = append(elections, Election{replay, store(log, began, replay)})
+		elections = append(elections, Election{replay, store(t.Log, t.Began, replay)})
 	}
 	return elections
 }

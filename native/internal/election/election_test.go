@@ -116,9 +116,11 @@ func (s *script) kill(leader int, witnesses ...int) {
 	}
 }
 
+func (s *script) merged() *flight.Trace { return &flight.Trace{Log: &s.log, Began: began} }
+
 func (s *script) only(t *testing.T) Election {
 	t.Helper()
-	elections := Find(&s.log, began, began, Pause{})
+	elections := Find(s.merged(), began, Pause{})
 	require.Len(t, elections, 1)
 	return elections[0]
 }
@@ -214,7 +216,7 @@ func TestPauseBelongsToTheFirstElectionThatReplacesItsLeader(t *testing.T) {
 	}
 
 	const sentence = "A client was writing at the time, and its writes paused for 29 ms."
-	elections := Find(&s.log, began, began, Pause{Leader: "1", Length: 29 * time.Millisecond})
+	elections := Find(s.merged(), began, Pause{Leader: "1", Length: 29 * time.Millisecond})
 	var measurements []string
 	for _, e := range elections {
 		measurements = append(measurements, e.Replay.Measurement)
@@ -269,7 +271,7 @@ func TestLeaderThatWakesLateIsNotTakenForTheNextVictim(t *testing.T) {
 	s.kill(2, 3)
 	s.elect(3, 3, 1)
 
-	r := Find(&s.log, began, began, Pause{})[1].Replay
+	r := Find(s.merged(), began, Pause{})[1].Replay
 	require.Equal(t, "Node 2 stops, and node 3 becomes the leader", r.Title)
 	require.Equal(t, "Node 3 suspects that node 2 has failed.", r.Stages[1].Sentence)
 }
@@ -326,7 +328,7 @@ func TestTwoLeadersKilledInQuickSuccessionAreTwoElections(t *testing.T) {
 	s.elect(3, 3, 4, 5)
 	s.write(3, 3, 8, 4, 5)
 
-	elections := Find(&s.log, began, began, Pause{})
+	elections := Find(s.merged(), began, Pause{})
 	require.Len(t, elections, 2)
 	first, second := elections[0].Replay, elections[1].Replay
 	require.Equal(t, "First slot skipped", outline(first)[4], "the slot is the next leader's")
@@ -404,18 +406,35 @@ func TestStagesWithoutRecordsAreSkippedAndSaySo(t *testing.T) {
 	require.Equal(t, []Role{Unknown, Leader, Unknown}, roles(r.Stages[4]))
 }
 
+func TestLeaderOfAnIdleClusterIsKnownWithoutAnySuspicion(t *testing.T) {
+	s := newScript(3)
+	for node := 1; node <= 3; node++ {
+		s.event(trace.Crash, node, trace.NoNumber)
+	}
+	s.wait(3 * time.Minute)
+	s.event(trace.Restart, 1, trace.NoNumber)
+	s.event(trace.Restart, 3, trace.NoNumber)
+	s.elect(2, 3, 1)
+
+	merged := s.merged()
+	merged.FirstLeader = 2
+	r := Find(merged, began, Pause{})[0].Replay
+	require.Equal(t, "Node 2 stops, and node 3 becomes the leader", r.Title)
+	require.Equal(t, []Role{Stopped, Stopped, Stopped}, roles(r.Stages[0]))
+}
+
 func TestOnlyElectionsOfThePeriodAreFound(t *testing.T) {
 	s := killedLeader()
-	require.Empty(t, Find(&s.log, began, began.Add(time.Second), Pause{}))
+	require.Empty(t, Find(s.merged(), began.Add(time.Second), Pause{}))
 
 	follower := newScript(3)
 	follower.write(1, 1, 4, 2, 3)
 	follower.event(trace.Crash, 3, trace.NoNumber)
-	require.Empty(t, Find(&follower.log, began, began, Pause{}))
+	require.Empty(t, Find(follower.merged(), began, Pause{}))
 
 	alone := newScript(1)
 	alone.elect(1, 1)
-	require.Empty(t, Find(&alone.log, began, began, Pause{}))
+	require.Empty(t, Find(alone.merged(), began, Pause{}))
 }
 
 // Any record can be missing from a recording, and no gap may make a replay invent a message.
@@ -439,7 +458,7 @@ func TestReplayShowsOnlyRecordedMessagesWhateverIsMissing(t *testing.T) {
 				recorded[x.Message] = true
 			}
 
-			for _, e := range Find(&s.log, began, began, Pause{}) {
+			for _, e := range Find(s.merged(), began, Pause{}) {
 				for _, stage := range e.Replay.Stages {
 					require.NotEmpty(t, stage.Sentence)
 					for _, m := range stage.Messages {

@@ -16,10 +16,13 @@ const none = -1
 type history struct {
 	*trace.Log
 	ends map[int]int // the delivery or the loss of each send
+	// firstLeader leads when the log begins. It is trace.NoNode if that is unknown.
+	firstLeader trace.Node
 }
 
-func newHistory(log *trace.Log) *history {
+func newHistory(log *trace.Log, firstLeader uint8) *history {
 	h := &history{Log: log, ends: map[int]int{}}
+	h.firstLeader = h.node(firstLeader)
 	for i, x := range log.Records {
 		if x.Cause != 0 && (x.Kind == trace.Deliver || x.Kind == trace.Lose) {
 			h.ends[int(x.Cause)-1] = i
@@ -93,8 +96,16 @@ func (h *history) sawConnectionClose(x *trace.Record) bool {
 // owner returns the node that a ballot belongs to, or trace.NoNode.
 func (h *history) owner(ballot int64) trace.Node {
 	id, ok := trace.OwnerOf(ballot)
+	if !ok {
+		return trace.NoNode
+	}
+	return h.node(id)
+}
+
+// node returns the log's number for a node, or trace.NoNode.
+func (h *history) node(id uint8) trace.Node {
 	n := slices.Index(h.Nodes, strconv.Itoa(int(id)))
-	if !ok || n < 0 {
+	if n < 0 {
 		return trace.NoNode
 	}
 	return trace.Node(n)

@@ -30,6 +30,9 @@ func (c *contest) replay() Replay {
 	d.setTimes()
 
 	title := d.name(c.winner) + " becomes the leader"
+	if c.winner == c.old {
+		title += " again"
+	}
 	if d.title != "" {
 		title = d.title + ", and " + title
 	}

@@ -97,7 +97,11 @@ func (d *director) markOutages(s *Stage) string {
 	if len(down) == 0 {
 		return ""
 	}
-	return say("%s %s stopped too.", d.list(down), agree(down, "has", "have"))
+	stopped := "stopped"
+	if d.old != trace.NoNode && d.nodes[d.old].Role == Stopped {
+		stopped += " too"
+	}
+	return say("%s %s %s.", d.list(down), agree(down, "has", "have"), stopped)
 }
 
 func isRestartOf(n trace.Node) func(*trace.Record) bool {

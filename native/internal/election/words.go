@@ -3,6 +3,7 @@ package election
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +13,9 @@ import (
 
 // maxEntryRunes keeps a long value from filling a link. The picture shows even less of it.
 const maxEntryRunes = 40
+
+// digestPattern matches what a node records instead of a command, unless it has --trace-values.
+var digestPattern = regexp.MustCompile(`^[0-9a-f]{16}/\d+$`)
 
 func (h *history) name(n trace.Node) string { return "node " + h.Nodes[n] }
 
@@ -58,6 +62,9 @@ func ballotText(ballot int64) string { return string(trace.AppendBallot(nil, bal
 func entryLabel(value string) string {
 	if value == paxos.Noop.String() {
 		return "no-op"
+	}
+	if digestPattern.MatchString(value) {
+		return "entry"
 	}
 	label := []rune(strings.TrimPrefix(value, "put "))
 	if len(label) > maxEntryRunes {

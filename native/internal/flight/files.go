@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // A Track is one of the two recorded streams: events or inputs.
@@ -57,6 +59,19 @@ func Remove(dir string) {
 type Recording struct {
 	Events, Inputs []byte
 	Dead           bool // the files come from a directory whose node is not running
+	// Observed is what the node's parent process has seen. Only `synod play` sets it.
+	Observed account.Observations
+}
+
+// Prepend restores the events of an earlier copy of the recording, whose files the node has deleted
+// or lost since.
+func (r *Recording) Prepend(earlier []byte) {
+	if first, _, found := bytes.Cut(r.Events, []byte("\n")); found {
+		earlier, _, _ = bytes.Cut(earlier, first)
+	}
+	if end := bytes.LastIndexByte(earlier, '\n'); end >= 0 {
+		r.Events = slices.Concat(earlier[:end+1], r.Events)
+	}
 }
 
 // Add appends a file's contents, without any incomplete last entry. It ignores files with unknown

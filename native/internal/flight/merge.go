@@ -24,6 +24,9 @@ type Trace struct {
 	Timeline *timeline.Timeline
 	// OmitsEarlierFault is set if the account mentions a fault that a longer span would include.
 	OmitsEarlierFault bool
+	// FirstLeader is the node that leads when the trace begins, or 0. The log need not show that,
+	// because it has no heartbeats.
+	FirstLeader uint8
 }
 
 // A Summary describes one node's contribution to a trace.
@@ -63,7 +66,7 @@ func Reconstruct(recordings []*Recording) (*account.History, []*events.Stream) {
 	for _, r := range recordings {
 		s := events.Parse(r.Events)
 		streams = append(streams, s)
-		parsed = append(parsed, account.Recording{Stream: s, Dead: r.Dead})
+		parsed = append(parsed, account.Recording{Stream: s, Dead: r.Dead, Observed: r.Observed})
 	}
 	return account.Reconstruct(parsed, events.Align(streams)), streams
 }
@@ -78,14 +81,23 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	if span > 0 {
 		since = history.End() - events.TimeOf(span)
 	}
+	return merge(history, streams, since)
+}
 
+// MergeSince is like Merge, but keeps the events from the given time on.
+func MergeSince(recordings []*Recording, since time.Time) *Trace {
+	history, streams := Reconstruct(recordings)
+	return merge(history, streams, events.Time(since.UnixMicro()))
+}
+
+func merge(history *account.History, streams []*events.Stream, since events.Time) *Trace {
 	var names []string
 	for _, s := range streams {
 		names = append(names, strconv.Itoa(int(s.Node)))
 	}
 	r := trace.NewReader(names...)
 	r.Whole = true
-	t := new(Trace)
+	t := &Trace{FirstLeader: history.LeaderAt(since)}
 	for _, s := range streams {
 		t.Nodes = append(t.Nodes, addToTraceReader(r, s, since, history.Deaths(s.Node)))
 		t.Skipped += s.Skipped

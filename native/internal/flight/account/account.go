@@ -7,8 +7,9 @@
 //     to clients, and an older release leaves out some conditions.
 //   - It does not say that writes paused. An idle cluster chooses nothing, and a busy one records
 //     only a sample. It reports the time without a working leader or a quorum instead.
-//   - It does not say that a node crashed. A recording also ends if it was copied. A node without a
-//     recording can only fall silent, because it may have been cut off.
+//   - It does not say that a node crashed, unless its parent process has seen that (observations.go).
+//     A recording also ends if it was copied. A node without a recording can only fall silent,
+//     because it may have been cut off.
 //   - It does not repeat every suspicion. A node that has just started, or was paused, suspects
 //     healthy peers. A suspicion counts only if heartbeats are missing too, and they give its time.
 //   - It does not rely on the event of a new leader, which is lost with that node's recording. The
@@ -42,7 +43,8 @@ const MaxLines = 13
 type Recording struct {
 	*events.Stream
 	// Dead says that the files are not those of a running process. They may be copies of such files.
-	Dead bool
+	Dead     bool
+	Observed Observations // empty unless the node's parent process asks for the account
 }
 
 // A Line is one line of an account.
@@ -88,6 +90,7 @@ func Reconstruct(recordings []Recording, clocks events.Clocks) *History {
 		}
 		n := readNode(r)
 		h.nodes = append(h.nodes, n)
+		h.period.to = max(h.period.to, r.Observed.Until-r.Ahead)
 		for _, p := range n.processes {
 			h.period.from = min(h.period.from, p.start)
 			h.period.to = max(h.period.to, p.last)
@@ -108,7 +111,7 @@ func Reconstruct(recordings []Recording, clocks events.Clocks) *History {
 	return h
 }
 
-// End returns the time of the newest event.
+// End returns the time of the newest event, or the end of the observations if that is later.
 func (h *History) End() Time { return h.period.to }
 
 // Deaths returns the last known moments of a node's processes that have not recorded their own end.
@@ -118,13 +121,16 @@ func (h *History) Deaths(id uint8) (times []Time) {
 		return nil
 	}
 	for i, p := range n.processes {
-		hasEnded := p.ending == witnessed || p.ending == endedOrCopied || i+1 < len(n.processes)
+		hasEnded := p.isKnownToEnd() || p.ending == endedOrCopied || i+1 < len(n.processes)
 		if hasEnded && p.ending != stopped {
 			times = append(times, p.endsAt)
 		}
 	}
 	return times
 }
+
+// LeaderAt returns the node that leads at the given time, or 0 if none is known to.
+func (h *History) LeaderAt(at Time) uint8 { return h.leaderAt(at) }
 
 // Account returns at most maxLines lines about the time from since on. The first line and the last
 // few are remarks, and the others are in the order of their times.

@@ -18,6 +18,8 @@ const (
 	endedOrCopied        // its recording ends, and nothing shows what came next
 	frozen               // it has fallen silent and records nothing, but still holds its directory
 	superseded           // it has outlived its recording, but another process has started since
+	killed               // its parent has seen a signal end it
+	exited               // its parent has seen it exit, although it has recorded no shutdown
 )
 
 const (
@@ -52,6 +54,11 @@ func (h *History) explainEndings() {
 // explainEnding classifies the end of a process. The node's next recorded process starts at the time
 // next.
 func (h *History) explainEnding(n *node, p *process, next Time) {
+	if exit, isSeen := n.exitOf(p, next); isSeen && p.ending != stopped {
+		h.explainExit(n, p, exit, next)
+		return
+	}
+
 	// The recording may be an old copy, and the node may have run again since.
 	isFromAnother := func(e *events.Event) bool {
 		return isSendUnrecorded(e) && !p.mayHaveSent(e) && !h.isFromEarlierProcess(e, n, p)
@@ -63,6 +70,7 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	back := min(next, h.firstHeard(n.Node, afterwards, isFromAnother))
 
 	p.returnsAt = back
+	p.lastSign = p.last
 	p.endsAt = p.last
 	p.endsBy = p.last
 	if p.ending == stopped {
@@ -71,7 +79,8 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 	}
 
 	latest := p.latestEnd()
-	p.endsAt = h.lastSignOfLife(n, p, back)
+	p.lastSign = h.lastSignOfLife(n, p, back)
+	p.endsAt = p.lastSign
 	hasOutlivedRecording := p.endsAt > latest+maxUnwritten || (p.lastSend == nil && back < next)
 	if hasOutlivedRecording {
 		if next != forever {
@@ -122,7 +131,8 @@ func (h *History) isHeardToTheEnd(p *process) bool {
 
 // isKnownToEnd reports whether a process has certainly stopped or died.
 func (p *process) isKnownToEnd() bool {
-	return p.ending == stopped || p.ending == witnessed || p.ending == unwitnessed
+	return p.ending == stopped || p.ending == witnessed || p.ending == unwitnessed ||
+		p.isSeenToExit()
 }
 
 // hasKnownLastMoment reports whether nothing shows that a process has run after its endsAt.

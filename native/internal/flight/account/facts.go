@@ -32,6 +32,7 @@ const (
 	cuts
 	quorumLosses
 	slowPeriods
+	observations
 	omissions
 )
 
@@ -123,6 +124,7 @@ func (h *History) facts(since Time) []*fact {
 		h.reportFacts(since), h.slowFacts(since))
 	for _, n := range h.nodes {
 		all = append(all, h.pauseFacts(n)...)
+		all = append(all, n.remarkFacts()...)
 		for i, p := range n.processes {
 			all = append(all, h.startFacts(n, p, i > 0)...)
 			all = append(all, h.endFacts(n, p)...)
@@ -188,11 +190,14 @@ func combine(all []*fact) (combined []*fact) {
 }
 
 func (h *History) startFacts(n *node, p *process, followsAnother bool) []*fact {
+	isFounder := (h.isFounding(p.start) && h.isFounder(n.Node)) ||
+		(!followsAnother && n.votesInFirstConfig(p))
+
 	var f *fact
 	switch {
 	case p.beginning == beganEarlier:
 		return nil
-	case p.beginning == beganEmpty && h.isFounding(p.start) && h.isFounder(n.Node):
+	case p.beginning == beganEmpty && isFounder:
 		f = h.comeback(p.start, emptyStarts, n.Node,
 			"{nodes} starts without any data, as in a new cluster",
 			"{nodes} start without any data, as in a new cluster")
@@ -239,6 +244,11 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 			f.quotation = quote(p.stopError)
 			f.isCritical = true
 		}
+	case killed:
+		f = end(deaths, "{nodes} is killed", "{nodes} are killed")
+	case exited:
+		f = end(deaths, "{nodes} exits without recording a shutdown",
+			"{nodes} exit without recording a shutdown")
 	case witnessed:
 		f = end(deaths, "{nodes} falls silent without recording a shutdown, as if killed",
 			"{nodes} fall silent without recording a shutdown, as if killed")
@@ -269,6 +279,9 @@ func (h *History) pauseFacts(n *node) (all []*fact) {
 		onset.until = pause.to
 		all = append(all, onset)
 
+		if n.hasExitedAt(pause.to) {
+			continue
+		}
 		// After a pause that nobody has noticed, there is nothing to return from.
 		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
 			end := h.comeback(pause.to, returns, n.Node,

@@ -95,7 +95,7 @@ func (h *History) findTerms() {
 		}
 		if t.isSeenToEnd() {
 			t.stepsDown = true
-		} else if p := t.process; p != nil && p.endsAt-t.to < h.patience {
+		} else if p := t.process; p != nil && p.lastSign-t.to < h.patience {
 			t.to = max(t.to, p.endsBy)
 		}
 		if last >= 0 && h.terms[last].to > t.from {

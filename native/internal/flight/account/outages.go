@@ -80,11 +80,12 @@ func (h *History) mayStillLead(at Time) bool {
 }
 
 // hasDeafEnd reports whether a process that was missing a peer ends at the given time, which is after
-// its last written event. It may have heard that peer again meanwhile.
+// its last written event. It may have heard that peer again meanwhile, unless the peer was absent.
 func (h *History) hasDeafEnd(at Time) bool {
 	return slices.ContainsFunc(h.silences, func(s silence) bool {
 		p := h.node(s.receiver).processAt(at - 1)
-		return p != nil && p.endsAt == at && p.last < at && s.contains(p.last)
+		return p != nil && p.endsAt == at && p.last < at && s.contains(p.last) &&
+			!h.isAbsent(s.sender, at)
 	})
 }
 

@@ -62,6 +62,7 @@ type process struct {
 	hasCurrentFormat bool // it records all health conditions; see events.Format
 
 	ending    ending
+	lastSign  Time   // the last time at which a recording shows it to run
 	endsAt    Time   // the earliest time at which it can have ended
 	endsBy    Time   // the latest such time
 	returnsAt Time   // when the node is next known to run, or forever
@@ -208,6 +209,25 @@ func (n *node) noteSampling(s span) {
 	} else {
 		n.sampled = append(n.sampled, s)
 	}
+}
+
+// votesInFirstConfig reports whether a process casts its first vote before any change of membership.
+// A new disk gets a vote only through such a change, so the process has founded the cluster.
+func (n *node) votesInFirstConfig(p *process) bool {
+	var era events.Ballot
+	hasVoted := false
+	for i := range p.events {
+		switch e := &p.events[i]; e.Kind {
+		case trace.Configure:
+			era = e.Ballot
+		case trace.Promise, trace.Accept:
+			hasVoted = true
+		}
+		if hasVoted && era != 0 {
+			return era == firstEra
+		}
+	}
+	return false
 }
 
 // eventsDuring returns the events of the process in a span.

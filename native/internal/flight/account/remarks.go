@@ -47,7 +47,7 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 		p := n.processAt(at)
 		switch {
 		case !n.absent.contains(at) || !isMember(n.Node):
-		case p != nil && p.ending == stopped && p.last <= at:
+		case p != nil && (p.ending == stopped || p.isSeenToExit()) && p.endsAt <= at:
 			down = append(down, n.Node)
 		default:
 			silent = append(silent, n.Node)

@@ -31,6 +31,7 @@ var topicNouns = [omissions][2]string{
 	membershipChanges: {"change of membership", "changes of membership"},
 	reports:           {"health report", "health reports"},
 	slowPeriods:       {"slow period", "slow periods"},
+	observations:      {"other event", "other events"},
 }
 
 // markIncidents marks the first fault, and each fault that follows a time without news.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -39,11 +40,14 @@ type localCluster struct {
 	nodes []*localNode
 
 	incidents *incidents
+	evidence  evidence
 
 	ctx              context.Context // canceling it shuts down all processes
 	shutDown         context.CancelFunc
 	runningProcesses sync.WaitGroup
-	mu               sync.Mutex // guards the sockets and the process of each node
+	mu               sync.Mutex // guards the sockets and the process of each node, and the next field
+	// onUnplannedExit is called if a process ends that killNode has not killed. It may be nil.
+	onUnplannedExit func(*localNode)
 }
 
 // localNode is one node, whether it is running or not. Its addresses never change.
@@ -55,7 +59,9 @@ type localNode struct {
 	sockets []*os.File
 	process *os.Process   // nil while the node is stopped
 	exited  chan struct{} // closed when the process has exited
-	frozen  atomic.Bool
+	// isKilled says that killNode has ended the latest process.
+	isKilled bool
+	frozen   atomic.Bool
 }
 
 // nodeAddresses are the three addresses at which a node listens.
@@ -187,25 +193,26 @@ func (c *localCluster) startNode(n *localNode) error {
 		return err
 	}
 
-	startedAt := time.Now()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	n.process = cmd.Process
+	n.isKilled = false
 	n.exited = make(chan struct{})
 	if restart {
 		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
 			cmd.Process.Pid))
-		c.incidents.noteRestart()
+		c.incidents.noteProcessChange()
 	}
 
-	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd, startedAt) })
+	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd) })
 	return nil
 }
 
 // awaitNodeExit waits until a node's process exits, and marks the node as stopped.
-func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd, startedAt time.Time) {
+func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
 	err := cmd.Wait()
+	exitedAt := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// A clean exit is not reported, because Ctrl-C in a terminal may reach the nodes first.
@@ -213,10 +220,21 @@ func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd, startedAt time
 		c.log.writeLine(fmt.Sprintf("node %d has stopped: %v", n.id, err))
 	}
 	if c.ctx.Err() == nil {
-		c.incidents.noteExit(n.id, startedAt)
+		c.incidents.noteProcessChange()
+		c.noteExit(n, exitedAt, cmd.ProcessState)
+	}
+	if !n.isKilled && c.onUnplannedExit != nil {
+		c.onUnplannedExit(n)
 	}
 	n.process = nil
 	close(n.exited)
+}
+
+// setOnUnplannedExit sets the function to call if a process ends that killNode has not killed.
+func (c *localCluster) setOnUnplannedExit(f func(*localNode)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.onUnplannedExit = f
 }
 
 // killNode crashes a node, and waits until its process is gone. A clean shutdown would hand over
@@ -225,6 +243,7 @@ func (c *localCluster) killNode(n *localNode) error {
 	c.mu.Lock()
 	process := n.process
 	exited := n.exited
+	n.isKilled = true
 	c.mu.Unlock()
 	if process == nil {
 		return nil
@@ -257,6 +276,11 @@ func (c *localCluster) nodePID(n *localNode) int {
 		return 0
 	}
 	return n.process.Pid
+}
+
+// allRun reports whether every node has a process.
+func (c *localCluster) allRun() bool {
+	return !slices.ContainsFunc(c.nodes, func(n *localNode) bool { return c.nodePID(n) == 0 })
 }
 
 // close shuts down all nodes and waits for them. No node can start afterwards.

@@ -15,9 +15,13 @@
 //
 // # Incidents
 //
-// When a step ends, its part of the nodes' recordings is merged in the background. The same happens
-// once the cluster has settled after any other end or restart of a process, or change of leader.
-// Such an incident includes the changes of the minute before it, back to the last step.
+// When a step ends, its part of the nodes' recordings is merged in the background. Outside the
+// steps, an incident begins when a process ends or restarts, a node falls silent, or the leader
+// changes. It goes on until the cluster is whole again, and is merged again whenever the page asks
+// for it meanwhile. A change within a minute of its end continues it.
+//
+// The account also has what only this process knows: when each process has exited, and what a step
+// has done to its files.
 //
 // # Endpoints
 //
@@ -34,8 +38,9 @@
 //     page's own Origin header. They return 204, or 409 with the reason for a failure. A step runs
 //     in the background, and any of the other three requests ends it without a result.
 //   - POST /last-minute requires that header too, and does not end a step. It returns what
-//     `synod trace --last 1m` would write, as JSON with the fields trace, link and notice. The last
-//     one tells the sender what the trace holds. It returns 409 if no node has a recording.
+//     `synod trace --last 1m` would write, as JSON with the fields trace, link, excerpt and notice.
+//     The last one tells the sender what the trace holds. It returns 409 if no node has a
+//     recording.
 //   - POST /incidents/N is similar, and waits until that incident has been merged. It returns an
 //     [Incident], 204 if there is none because a later one has replaced it, or 409.
 package play

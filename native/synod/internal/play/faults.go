@@ -37,7 +37,12 @@ func (s *step) wipe() error {
 	if err := s.kill(); err != nil {
 		return err
 	}
-	return os.RemoveAll(nodeDataDir(s.cluster.dir, s.victim.id))
+	if err := os.RemoveAll(nodeDataDir(s.cluster.dir, s.victim.id)); err != nil {
+		return err
+	}
+	s.cluster.evidence.noteFault(s.victim, fmt.Sprintf("the data directory of node %d is deleted",
+		s.victim.id))
+	return nil
 }
 
 // damage overwrites the step's first write in the victim's log. It kills the node first, because a
@@ -58,11 +63,22 @@ func (s *step) damage() error {
 			return err
 		}
 		if at := bytes.Index(content, key); at >= 0 {
-			s.update(func(r *StepReport) { r.File = name })
-			return overwrite(filepath.Join(dir, name), at, make([]byte, len(key)))
+			return s.damageFile(name, at, len(key))
 		}
 	}
 	return fmt.Errorf("the log of node %d has no write to damage", s.victim.id)
+}
+
+func (s *step) damageFile(name string, at, length int) error {
+	s.update(func(r *StepReport) { r.File = name })
+	path := filepath.Join(nodeDataDir(s.cluster.dir, s.victim.id), name)
+	if err := overwrite(path, at, make([]byte, length)); err != nil {
+		return err
+	}
+	s.cluster.evidence.noteFault(s.victim, fmt.Sprintf(
+		"the file %s of node %d is damaged: a confirmed write in it is overwritten with zeros",
+		name, s.victim.id))
+	return nil
 }
 
 func overwrite(name string, at int, content []byte) error {

@@ -68,8 +68,7 @@ type ListedNode struct {
 
 func (t *tour) serveClusterJSON(w http.ResponseWriter, r *http.Request) {
 	c := t.cluster
-	view := c.survey(r.Context())
-	c.incidents.noteLeader(view.leader())
+	view := c.observe(r.Context())
 	var nodes []ListedNode
 	for _, n := range c.nodes {
 		nodes = append(nodes, ListedNode{

@@ -224,6 +224,7 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 		return err
 	}
 
+	go cluster.watch()
 	server := &http.Server{Handler: webUIHandler(cluster), ReadHeaderTimeout: 10 * time.Second}
 	defer server.Close()
 	served := make(chan error, 1)

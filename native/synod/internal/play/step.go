@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/flight"
 )
 
 const (
@@ -17,6 +18,8 @@ const (
 	// stepTimeout also bounds the number of keys that a step writes.
 	stepTimeout  = 2 * time.Minute
 	pollInterval = 50 * time.Millisecond
+	// silenceTimeout is how long a step waits for a node that it has not harmed.
+	silenceTimeout = 10 * time.Second
 )
 
 // StepReport is the progress of a step in cluster.json. Its times are in milliseconds.
@@ -45,8 +48,9 @@ type StepResult struct {
 	// confirms writes. If the victim is a follower, it is measured until that has recovered.
 	Pause       int64 `json:"pause"`
 	PauseBefore int64 `json:"pause_before"` // the longest before the fault
-	Recovery    int64 `json:"recovery"`     // from the victim's return until all is well
-	Missing     int   `json:"missing"`      // the most confirmed writes that any node lacks
+	// Recovery is the time from the victim's return until all is well, or until a new disk votes.
+	Recovery    int64 `json:"recovery"`
+	Missing     int   `json:"missing"` // the most confirmed writes that any node lacks
 	DamageFound bool  `json:"damage_found,omitempty"`
 }
 
@@ -58,6 +62,7 @@ type step struct {
 	writer          writer
 	cancel          context.CancelCauseFunc
 	ended           chan struct{}
+	recoveredAt     time.Time // when the cluster was seen to be whole again
 
 	mu     sync.Mutex
 	report StepReport
@@ -83,6 +88,16 @@ func (s *step) run(ctx context.Context) {
 	})
 	defer timeout.Stop()
 
+	// Another fault, such as a signal from a terminal, would falsify the figures.
+	s.cluster.setOnUnplannedExit(func(n *localNode) {
+		s.cancel(fmt.Errorf("the process of node %d has ended during the step", n.id))
+	})
+	for _, n := range s.cluster.nodes {
+		if n != s.victim {
+			go s.cancelIfSilent(ctx, n)
+		}
+	}
+
 	writing, stopWriting := context.WithCancel(ctx)
 	var client sync.WaitGroup
 	client.Go(func() {
@@ -97,6 +112,10 @@ func (s *step) run(ctx context.Context) {
 	if err == nil {
 		err = s.verify(ctx, &result)
 	}
+	if err == nil && !s.hitsLeader {
+		s.timeRecovery(ctx, &result)
+	}
+	s.cluster.setOnUnplannedExit(nil)
 	// The page can restart a node that an interrupted step leaves stopped, but cannot resume one.
 	err = errors.Join(err, s.cluster.setFrozen(s.victim, false))
 
@@ -116,6 +135,18 @@ func (s *step) run(ctx context.Context) {
 			r.Result = &result
 		}
 	})
+}
+
+// cancelIfSilent ends the step if a node stops answering, although its process exists.
+func (s *step) cancelIfSilent(ctx context.Context, n *localNode) {
+	for ; ctx.Err() == nil; sleep(ctx, watchInterval) {
+		patience, cancel := context.WithTimeout(ctx, silenceTimeout)
+		_, err := n.get(patience, "/version")
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			s.cancel(fmt.Errorf("node %d has not answered for %v", n.id, silenceTimeout))
+		}
+	}
 }
 
 // measure takes the cluster through the fault and the recovery.
@@ -155,18 +186,44 @@ func (s *step) measure(ctx context.Context, result *StepResult) error {
 		r.Phase = "recovering"
 		r.RevivedAt = revivedAt.Milliseconds()
 	})
-	err := s.writeUntil(ctx, func() bool {
-		if c.nodePID(s.victim) == 0 {
-			s.cancel(fmt.Errorf("node %d has exited; see the terminal", s.victim.id))
-		}
-		return c.isWhole(c.survey(ctx))
-	})
+	err := s.writeUntil(ctx, func() bool { return c.isWhole(c.survey(ctx)) })
+	s.recoveredAt = time.Now()
 	if !s.hitsLeader {
 		pause = longestPause(w.times(), faultAt)
 	}
 	result.Pause = (pause + time.Millisecond - 1).Milliseconds() // never less than it was
 	result.Recovery = (w.now() - revivedAt).Milliseconds()
 	return err
+}
+
+// timeRecovery measures the recovery of a follower between two lines of the account, so that the
+// result agrees with them. If the recordings lack those moments, the step's own measurement stands.
+func (s *step) timeRecovery(ctx context.Context, result *StepResult) {
+	c := s.cluster
+	if s.progress().File != "" {
+		clause := "node %d is healthy again, and has not needed the damaged part"
+		if result.DamageFound {
+			clause = "node %d has found the damage and repaired it, and is healthy again"
+		}
+		c.evidence.noteRecovery(s.victim, s.recoveredAt, fmt.Sprintf(clause, s.victim.id))
+	}
+
+	recordings, err := c.recordings(ctx)
+	if err != nil {
+		return
+	}
+	history, _ := flight.Reconstruct(recordings)
+	startedAt, isKnown := history.LastStart(uint8(s.victim.id))
+	if !isKnown {
+		return
+	}
+
+	recoveredAt := timeOf(s.recoveredAt)
+	// The survey learns only seconds later that a new disk has got its vote.
+	if votesAt, found := history.LastReplacement(uint8(s.victim.id)); found && votesAt > startedAt {
+		recoveredAt = votesAt
+	}
+	result.Recovery = (recoveredAt - startedAt).Duration().Milliseconds()
 }
 
 // writeUntil waits until a condition holds, and then until a later write is confirmed. Any pause

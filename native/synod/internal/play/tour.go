@@ -136,8 +136,7 @@ func (t *tour) awaitWholeCluster() (leader int, err error) {
 	err = poll(ctx, func() bool {
 		v := c.survey(ctx)
 		leader = v.leader()
-		return c.isWhole(v) &&
-			!slices.ContainsFunc(c.nodes, func(n *localNode) bool { return c.nodePID(n) == 0 })
+		return c.isWhole(v) && c.allRun()
 	})
 	return leader, err
 }
@@ -174,6 +173,7 @@ func (t *tour) reset() error {
 				return err
 			}
 		}
+		c.evidence.clear()
 		return c.startAll(c.ctx)
 	})
 }

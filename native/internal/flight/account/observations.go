@@ -1,0 +1,113 @@
+package account
+
+import "slices"
+
+// This file adds what the parent process of the nodes has seen and done. No recording can show the
+// death of the last node, the time since then, or what happened to the files of a stopped node.
+
+// maxExitDelay is how long after a process's last message its parent may learn of its exit.
+const maxExitDelay = 3 * minPatience
+
+// Observations are what a parent process knows about one node. They use the node's clock.
+type Observations struct {
+	Until   Time   // the parent has watched the node up to this time
+	Exits   []Exit // in the order of their times
+	Remarks []Remark
+}
+
+// An Exit is the end of a process, at the time when its parent has learned of it.
+type Exit struct {
+	At       Time
+	IsKilled bool // a signal has ended the process
+}
+
+// A Remark becomes a line of the account.
+type Remark struct {
+	At      Time
+	Clause  string // begins with an ASCII letter, and has no period
+	IsFault bool
+}
+
+// exitOf returns the observed exit of a process. The node's next process starts at the time next.
+func (n *node) exitOf(p *process, next Time) (Exit, bool) {
+	for _, exit := range n.Observed.Exits {
+		exit.At -= n.Ahead
+		if p.last <= exit.At && exit.At <= next {
+			return exit, true
+		}
+	}
+	return Exit{}, false
+}
+
+// explainExit dates the end of a process that has not recorded it, but whose parent has seen it.
+func (h *History) explainExit(n *node, p *process, exit Exit, next Time) {
+	p.ending = exited
+	if exit.IsKilled {
+		p.ending = killed
+	}
+	p.returnsAt = next
+	p.lastSign = min(h.lastSignOfLife(n, p, next), exit.At)
+
+	p.endsAt = p.lastSign
+	isMissed := h.isEndWitnessed(n, p, next)
+	switch {
+	case isMissed && exit.At-p.lastSign <= maxExitDelay:
+		// The peers can react to a death before the parent learns of it, so their time is better.
+	case !isMissed && exit.At <= max(p.latestEnd(), p.lastSign)+maxUnwritten:
+		p.endsAt = exit.At // it was idle, or has lost the end of its recording
+	default:
+		// The process existed, but had long stopped sending and recording.
+		p.endsAt = exit.At
+		pause := span{p.lastSign, exit.At}
+		n.pauses = unite(append(n.pauses, pause))
+		n.absent = append(n.absent, pause)
+	}
+
+	p.endsBy = p.endsAt
+	n.covered = append(n.covered, span{p.last, p.endsAt + 1})
+	n.absent = append(n.absent, span{p.endsAt, next})
+}
+
+// hasExitedAt reports whether the parent has seen a process of the node end at exactly this time.
+func (n *node) hasExitedAt(at Time) bool {
+	return slices.ContainsFunc(n.processes, func(p *process) bool {
+		return p.isSeenToExit() && p.endsAt == at
+	})
+}
+
+func (p *process) isSeenToExit() bool { return p.ending == killed || p.ending == exited }
+
+func (n *node) remarkFacts() (all []*fact) {
+	for _, r := range n.Observed.Remarks {
+		all = append(all, &fact{
+			at:       r.At - n.Ahead,
+			topic:    observations,
+			nodes:    []uint8{n.Node},
+			singular: r.Clause,
+			isFault:  r.IsFault,
+		})
+	}
+	return all
+}
+
+// LastStart returns when a node's newest process has started, if its recording shows that.
+func (h *History) LastStart(id uint8) (at Time, isKnown bool) {
+	n := h.node(id)
+	if n == nil {
+		return 0, false
+	}
+	p := n.processes[len(n.processes)-1]
+	return p.start, p.beginning != beganEarlier
+}
+
+// LastReplacement returns when a node has last got its vote back on a new disk, if it ever has.
+func (h *History) LastReplacement(id uint8) (at Time, isKnown bool) {
+	for i := len(h.configs) - 1; i > 0; i-- {
+		old, wasVoter := h.configs[i-1].disks[id]
+		now, isVoter := h.configs[i].disks[id]
+		if wasVoter && isVoter && old != now {
+			return h.configs[i].from, true
+		}
+	}
+	return 0, false
+}

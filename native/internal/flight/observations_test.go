@@ -1,0 +1,110 @@
+package flight
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/flight/account"
+	"github.com/synodlab/synod/native/internal/flight/events"
+)
+
+// newObservedCluster returns a cluster that has worked for five seconds.
+func newObservedCluster() *scriptedCluster {
+	c := newScriptedCluster()
+	for node := 1; node <= 3; node++ {
+		c.configure(node, 1, "1 2 3", events.Repeated)
+	}
+	c.run(5 * time.Second)
+	return c
+}
+
+// kill ends some processes, as their parent sees it.
+func (c *scriptedCluster) kill(nodes ...int) {
+	for _, node := range nodes {
+		c.silent[node] = true
+		r := &c.recordings[node]
+		r.Dead = true
+		exit := account.Exit{At: account.Time(c.now.UnixMicro()), IsKilled: true}
+		r.Observed.Exits = append(r.Observed.Exits, exit)
+	}
+}
+
+// observedAccount returns the account of a parent that has watched the nodes until now.
+func (c *scriptedCluster) observedAccount() string {
+	for node := 1; node <= 3; node++ {
+		c.recordings[node].Observed.Until = account.Time(c.now.UnixMicro())
+	}
+	return strings.Join(c.account(0), "\n")
+}
+
+func TestOutageWithoutSurvivorsLastsUntilThePresent(t *testing.T) {
+	c := newObservedCluster()
+	c.kill(1, 2, 3)
+	c.run(3 * time.Minute)
+
+	text := c.observedAccount()
+	require.Contains(t, text, "10:09:05.0  Nodes 1 (the leader), 2 and 3 are killed.")
+	require.Contains(t, text, "no working leader for 3 min 0 s, and nodes 1, 2 and 3 are down.")
+	require.Equal(t, 3, strings.Count(c.merge(0).Timeline.Encode(), "down for 3 min 0 s, until the end"))
+}
+
+func TestIdleLeaderLeadsUntilItsObservedExit(t *testing.T) {
+	c := newObservedCluster()
+	for node := 1; node <= 3; node++ {
+		c.record(node, "note", `%s,"note":%q`, c.ballot(), events.Idle)
+	}
+	c.now = c.now.Add(40 * time.Second)
+	c.kill(1, 2, 3)
+	c.run(10 * time.Second)
+
+	text := c.observedAccount()
+	require.Contains(t, text, "10:09:45.0  Nodes 1 (the leader), 2 and 3 are killed.")
+	require.Contains(t, text, "no working leader for 10.0 s")
+}
+
+func TestSuspendedProcessIsPausedUntilItIsKilled(t *testing.T) {
+	c := newObservedCluster()
+	c.silent[2] = true
+	c.run(20 * time.Second)
+	c.kill(2)
+	c.run(5 * time.Second)
+
+	text := c.observedAccount()
+	require.Contains(t, text, "10:09:05.0  Node 2 records nothing for 20.0 s, as if paused.")
+	require.Contains(t, text, "10:09:25.0  Node 2 is killed.")
+	require.NotContains(t, text, "continues")
+}
+
+func TestSurvivorOfANewClusterIsNotSaidToHaveANewDisk(t *testing.T) {
+	c := newScriptedCluster()
+	c.note(3, "starts")
+	c.configure(3, 1, "1 2 3", "")
+	c.now = c.now.Add(1500 * time.Millisecond)
+	c.run(time.Second)
+	c.record(3, "promise", "%s", c.ballot())
+	c.run(5 * time.Second)
+	c.silent[1] = true
+	c.silent[2] = true
+	c.run(5 * time.Second)
+
+	text := c.accountText(3)
+	require.Contains(t, text, "Node 3 starts without any data, as in a new cluster")
+	require.NotContains(t, text, "disk")
+}
+
+func TestPrependRestoresOnlyTheEventsThatAreGone(t *testing.T) {
+	for _, c := range []struct{ earlier, now, want string }{
+		{"a\nb\n", "a\nb\nc\n", "a\nb\nc\n"},
+		{"a\nb\n", "b\nc\n", "a\nb\nc\n"},
+		{"a\nb\n", "d\n", "a\nb\nd\n"},
+		{"a\nb\n", "", "a\nb\n"},
+		{"", "a\n", "a\n"},
+	} {
+		r := Recording{Events: []byte(c.now)}
+		r.Prepend([]byte(c.earlier))
+		require.Equal(t, c.want, string(r.Events))
+	}
+}
