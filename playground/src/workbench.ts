@@ -544,6 +544,9 @@ function fetchTexts(): void {
 function fetchAhead(isLesson: boolean): void {
   // A lesson does not use the library, so that must not delay its picture.
   if (!isLesson) fetchTexts();
+  // `synod play` is on this machine, and is often stopped while its page stays open.
+  if (served?.cluster.controlled)
+    import("./export/exports").then((exports) => exports.keepPageFiles()).catch(() => undefined);
   setTimeout(() => {
     void cacheSite().catch(() => undefined); // a private window may forbid it
     fetchTexts();

@@ -2,7 +2,9 @@ package tests
 
 import (
 	"fmt"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,6 +53,67 @@ func TestKeysAreListedInPagesAndValuesStayText(t *testing.T) {
 	p.press(".keylist", "Previous")
 	p.awaitText(".key-pages", "1–10 of 12")
 	require.Empty(t, p.accessibilityViolations())
+}
+
+func TestDeleteRemovesTheKeyThatWasClicked(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	n := launchNodes(t, 1, directRoute)[0]
+	// The list shows the first two keys alike.
+	for _, key := range []string{"a\xff", `a\xff`, "aab", "greeting"} {
+		put(t, n, key, "of "+key)
+	}
+	p := openKeys(t, n)
+	p.clickOn(element(".keylist li:last-child button"))
+	p.awaitText(".keyform output", "of greeting")
+	p.clickOn(element(".keylist li:nth-child(2) button"))
+	p.awaitText(".keyform output", "of aab")
+
+	// The form remembers the key while it is closed.
+	p.press(".action-bar", "Keys")
+	p.press(".action-bar", "Keys")
+	p.click(".keyform", "Delete")
+	p.awaitText(".keyform output", "Deleted “aab”.")
+	p.awaitText(".key-pages", "of 3")
+
+	p.clickOn(element(".keylist li:nth-child(2) button"))
+	p.awaitText(".keyform output", "(revision 2)")
+	p.click(".keyform", "Delete")
+	p.awaitText(".key-pages", "of 2")
+	p.clickOn(element(".keylist li:first-child button"))
+	p.awaitText(".keyform output", "(revision 3)")
+}
+
+func TestKeysTurnToAnotherNodeWhenTheLeaderIsSuspended(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openWholeCluster(t)
+	p.press(".action-bar", "Keys")
+	p.write()
+	leader := p.leaderName()
+	p.signal(leader, syscall.SIGSTOP)
+	p.wait(`!["", "` + leader + `"].includes(` + textOf(".server.leader .name") + ")")
+	p.click(".keyform", "Read")
+	p.awaitText(".keyform output", "“greeting” is “hello”")
+}
+
+func TestListFollowsOtherClientsAndLeavesOutTheKeysOfTheSteps(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openLocalCluster(t, desktop)
+	p.awaitText(".vitals", "1 more failure")
+	p.do(element(".proceed .filled") + ".focus()")
+	p.finishStep("Kill the leader")
+	p.press(".action-bar", "Keys")
+	p.awaitText(".key-pages", "No keys")
+
+	for _, key := range []string{"colour", "zebra"} {
+		put := exec.Command(synodCommand(t), "put", key, "1", "--endpoint", p.listed("1", "client"))
+		require.NoError(t, put.Run())
+	}
+	p.awaitText(".key-pages", "1–2 of 2")
+	p.listKeys("play/")
+	p.awaitText(".key-pages", "1–10 of")
 }
 
 func TestPageOffersNoKeysWithoutHTTPKV(t *testing.T) {

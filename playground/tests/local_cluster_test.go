@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -28,15 +29,23 @@ import (
 // startLocalCluster runs `synod play`, and returns the address of its page.
 func startLocalCluster(t *testing.T, args ...string) string {
 	t.Helper()
+	address, _ := startStoppableCluster(t, args...)
+	return address
+}
+
+// startStoppableCluster is like startLocalCluster, and also returns a function that stops the command.
+func startStoppableCluster(t *testing.T, args ...string) (address string, stop func()) {
+	t.Helper()
 	args = append([]string{"play", "--base-port", testenv.FreeBasePort(t)}, args...)
 	play := exec.Command(synodCommand(t), args...)
 	out, err := play.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, play.Start())
-	t.Cleanup(func() {
+	stop = sync.OnceFunc(func() {
 		require.NoError(t, play.Process.Signal(os.Interrupt))
 		require.NoError(t, play.Wait())
 	})
+	t.Cleanup(stop)
 	var page *url.URL
 	for lines := bufio.NewScanner(out); page == nil; {
 		require.True(t, lines.Scan(), "synod play printed no address")
@@ -45,7 +54,7 @@ func startLocalCluster(t *testing.T, args ...string) string {
 			require.NoError(t, err)
 		}
 	}
-	return page.Host
+	return page.Host, stop
 }
 
 func openLocalCluster(t *testing.T, v viewport, args ...string) playTab {

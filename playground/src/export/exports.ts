@@ -12,10 +12,18 @@ import { frame, goTest, mermaid } from "./formats";
 import { clusterOnScreen, type Painting, savePNG, stacked } from "./png";
 import { saveClip } from "./save-clip";
 import { savedLink } from "./saved-page";
-import { saveWebPage } from "./web-page";
+import { keepPageFiles, saveWebPage } from "./web-page";
 
 // Play has a menu of its own, with these exports. It also opens saved pages.
-export { clusterOnScreen, clusterStill, saveClip, savedLink, savePNG, saveWebPage };
+export {
+  clusterOnScreen,
+  clusterStill,
+  keepPageFiles,
+  saveClip,
+  savedLink,
+  savePNG,
+  saveWebPage,
+};
 
 /** A QR code with more characters is too fine for a phone's camera. */
 const MAX_QR_LENGTH = 1200;
@@ -54,8 +62,7 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
       ["Copy link with a preview", () => attempt(app, copyPreview)],
       ["Copy picture for a README", () => attempt(app, copyMarkdown)],
     );
-  if (shown.diagrams)
-    items.push(["Save as PNG", () => attempt(app, () => saveScreen(app, shown))]);
+  if (shown.diagrams) items.push(["Save as PNG", () => savePicture(app, shown)]);
   items.push(
     ["Save as SVG", () => saveSVG(app, shown)],
     ["Copy as Mermaid", () => attempt(app, copyMermaid)],
@@ -67,6 +74,11 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
     );
   const menu = { title: () => "Share this run", items, from: button };
   app.store.set({ menu: { x: left, y: bottom + 4, ...menu } });
+}
+
+/** Saves the picture that is on the screen. */
+export function savePicture(app: App, shown: Shown): void {
+  attempt(app, () => saveScreen(app, shown));
 }
 
 /** Runs an export, and shows a toast with the reason if it fails. */

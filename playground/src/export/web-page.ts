@@ -30,9 +30,30 @@ const TEMPLATE = "standalone.txt";
 const SLOT = /\{\{([^{}]+)\}\}/;
 const MAX_PICTURE_BYTES = 400_000;
 
+/** The template and its files, by their slots, once `keepPageFiles` has fetched them. */
+const kept = new Map<string, Uint8Array<ArrayBuffer>>();
+
+/** Fetches all that a saved page needs, so that saving still works after the server has stopped. */
+export async function keepPageFiles(): Promise<void> {
+  const bytes = await templateFile();
+  kept.set(TEMPLATE, bytes);
+  const slots = new TextDecoder()
+    .decode(bytes)
+    .split(SLOT)
+    .filter((_, i) => i % 2);
+  for (const slot of slots) {
+    const [, name, sum] = slot.split(" ");
+    if (name && sum && name !== TEMPLATE) kept.set(slot, await fileWithChecksum(name, sum));
+  }
+}
+
+async function templateFile(): Promise<Uint8Array<ArrayBuffer>> {
+  return kept.get(TEMPLATE) ?? (await download(() => fetchFile(TEMPLATE)));
+}
+
 /** Saves a page, and returns a sentence that tells the user so. */
 export async function saveWebPage(page: WebPage): Promise<string> {
-  const template = new TextDecoder().decode(await download(() => fetchFile(TEMPLATE)));
+  const template = new TextDecoder().decode(await templateFile());
   const fields = await fieldsOf(page);
   const fill = async (slot: string): Promise<string> =>
     fields[slot] ?? (await embeddedFile(slot, template));
@@ -80,7 +101,7 @@ async function embeddedFile(slot: string, template: string): Promise<string> {
   if (standalone) return standalone.files.get(name)!;
   if (name === TEMPLATE) return packFile(template);
 
-  const bytes = await fileWithChecksum(name, sum);
+  const bytes = kept.get(slot) ?? (await fileWithChecksum(name, sum));
   return encoding === "gzip" ? packFile(bytes) : new TextDecoder().decode(bytes);
 }
 

@@ -20,6 +20,11 @@ async function request(app: ClusterApp, action: string, ...paths: string[]): Pro
   app.store.changed();
 }
 
+/** The second click of a double click would undo the first, or hit the button that replaces it. */
+export function isSecondClick(event: Event): boolean {
+  return event instanceof MouseEvent && event.detail > 1;
+}
+
 /** Returns the step to show. The server keeps the results, so they survive a reload. */
 export function currentStep({ reports, chosenStep }: Cluster): Step {
   const name = reports.running?.name ?? chosenStep ?? reports.latest?.tour?.steps.at(-1)?.name;

@@ -7,7 +7,7 @@ import type { ExternalRun } from "../state/external-run";
 import type { Run } from "../state/run";
 import type { Listing } from "../state/served-by";
 import type { Store } from "../state/store";
-import { Incidents } from "./incidents";
+import { Incidents, type SharedTrace } from "./incidents";
 import { KeyForm } from "./key-form";
 import { Member, webSocketURL } from "./member";
 import { Reports } from "./report";
@@ -31,6 +31,7 @@ const PAUSED_HISTORY_MS = 1_800_000;
 /** A history with fewer events is never trimmed, so that a quiet cluster's logs stay visible. */
 const SMALL_HISTORY = 5000;
 const MINUTE_MS = 60_000;
+const STEP_PREFIX = "play/";
 
 /** The app, with the live cluster that serves the page. */
 export interface ClusterApp extends App {
@@ -61,6 +62,8 @@ export class Cluster {
   readonly pending = new Set<string>();
 
   private showsDetails = false;
+  /** Whether `catchBack` has added the current entry of the browser's history. */
+  private catchesBack = false;
   private lastReport = "";
   private lastLeader: number | undefined;
   /** The lines that have arrived since the last merge. */
@@ -105,6 +108,20 @@ export class Cluster {
     return true;
   }
 
+  /** Makes the browser's Back button return to the overview, instead of leaving the site. */
+  catchBack(): void {
+    if (!this.catchesBack) history.pushState(history.state, "");
+    this.catchesBack = true;
+  }
+
+  private onBack(): void {
+    // A return from another screen finds the cluster as it was left.
+    if (this.store.run !== this.run) return;
+    this.catchesBack = false;
+    if (this.showsDetails) this.showDetails(false);
+    else this.leaveElection();
+  }
+
   /** Opens the Workbench's views of the cluster's history, or returns to the present. */
   showDetails(shown: boolean): void {
     this.showsDetails = shown;
@@ -129,6 +146,11 @@ export class Cluster {
     const leader = this.reports.stale ? undefined : this.reports.latest?.health?.leader;
     if (leader && leader !== this.lastLeader && this.showsKeys) void this.keys?.list.load();
     this.lastLeader = leader;
+    this.keys?.leaveFailedServer();
+    if (this.showsKeys && this.showsOverview) {
+      const applied = this.members.map((m) => Number(m.status?.applied ?? 0));
+      this.keys?.list.follow(Math.max(...applied));
+    }
     // The diagram is expensive to draw, and most reports repeat the one before.
     const report = JSON.stringify([this.reports.stale, this.reports.latest]);
     const skips = this.store.state.picture === "diagram" && report === this.lastReport;
@@ -142,6 +164,7 @@ export class Cluster {
     window.addEventListener("hashchange", ({ newURL }) => {
       if (newURL.endsWith("#cluster")) this.showDetails(false);
     });
+    window.addEventListener("popstate", () => this.onBack());
     try {
       await this.feed.begin(
         nodes.map((node) => node.name),
@@ -170,7 +193,11 @@ export class Cluster {
       return member;
     });
     if (nodes.some((node) => node.kv))
-      this.keys = new KeyForm(() => this.keyServer(), this.store);
+      this.keys = new KeyForm(
+        () => this.keyServers(),
+        () => this.prefixOfSteps,
+        this.store,
+      );
     this.awaited = new Set(this.members);
     this.heldUntil = performance.now() + JOIN_MS;
     for (const member of this.members) member.connect();
@@ -179,14 +206,22 @@ export class Cluster {
   }
 
   /**
-   * Chooses the node that receives the user's reads and writes. It prefers the leader, so that
+   * Returns the nodes that can take the user's reads and writes. The leader comes first, so that
    * requests need not be forwarded.
    */
-  private keyServer(): URL | undefined {
-    const member = [this.leader, ...this.members].find(
-      (m) => m?.listing.kv && m.action !== "Restart" && !m.listing.frozen,
-    );
-    return member && webSocketURL(member.listing.kv!);
+  private keyServers(): string[] {
+    const reported = this.reports.latest?.health?.members ?? [];
+    // Only its peers notice that a node has been suspended from a terminal.
+    const isSilent = (m: Member) => reported.some((r) => String(r.node) === m.name && !r.running);
+    return [this.leader ?? [], this.members]
+      .flat()
+      .filter((m) => m.listing.kv && m.action !== "Restart" && !m.listing.frozen && !isSilent(m))
+      .map((m) => webSocketURL(m.listing.kv!).href);
+  }
+
+  /** The prefix of the keys that the steps have written, or "" if none has run. */
+  private get prefixOfSteps(): string {
+    return this.reports.latest?.tour?.steps.length ? STEP_PREFIX : "";
   }
 
   private heardFrom(member: Member): void {
@@ -236,6 +271,12 @@ export class Cluster {
   /** Whether there is anything to save. `synod play` also reads the files of stopped nodes. */
   get hasLastMinute(): boolean {
     return this.controlled || this.run.state.trace.count > 0;
+  }
+
+  /** Returns as much of the last minute as fits into a link. Only `synod play` can do that. */
+  async lastMinuteExcerpt(): Promise<SharedTrace> {
+    const { excerpt, notice } = await (await this.reports.post("last-minute")).json();
+    return { trace: excerpt, notice };
   }
 
   /** Returns the last minute. It has an account only if `synod play` merges it. */

@@ -20,14 +20,20 @@ export function incidentToShow(cluster: Cluster): number {
   return reportOf(cluster, currentStep(cluster))?.incident ?? 0;
 }
 
+/** Whether the incident is known to go on. Once `synod play` has stopped, nothing is known. */
+function goesOn({ incidents, reports }: Cluster): boolean {
+  return Boolean(incidents.current?.ongoing) && !incidents.error && !reports.stale;
+}
+
 export function incidentHeading(app: ClusterApp): TemplateResult {
   const { cluster } = app;
   const report = reportOf(cluster, currentStep(cluster));
   const isOfStep = report?.incident === cluster.incidents.id;
   // The result of a step is shown before its trace has been merged.
   const expectsElection = isOfStep && currentStep(cluster).hitsLeader && Boolean(report.result);
+  const past = isOfStep ? "What happened in this step" : "What happened";
   return html`<div class="incident-heading">
-    <h2 id="incident-title">${isOfStep ? "What happened in this step" : "What just happened"}</h2>
+    <h2 id="incident-title" .textContent=${goesOn(cluster) ? "What is happening" : past}></h2>
     ${electionButtons(app, expectsElection)}
   </div>`;
 }
@@ -44,6 +50,7 @@ function electionButtons(
   if (!latest && !isAwaited) return nothing;
 
   const watch = (election: RecordedElection | undefined): void => {
+    app.cluster.catchBack();
     if (election) incidents.watch(election);
     else incidents.awaitsElection = true;
     app.store.changed();
@@ -77,8 +84,12 @@ export function incidentView(app: ClusterApp): TemplateResult {
     ? html`<p class="failed">The recordings could not be read: ${error}.</p>
         <button class="button" @click=${retry}>Read them again</button>`
     : html`<p class="remark">Reading the nodes' recordings…</p>`;
+  const notice = html`<p class="remark ongoing">This is not over. The timeline grows until all
+    nodes work again.</p>`;
   return html`<section class="incident" aria-labelledby="incident-title" tabindex="0"
-    aria-busy=${!current && !error}>${current ? evidence(current) : status}</section>`;
+    aria-busy=${!current && !error}>
+    ${goesOn(app.cluster) ? notice : nothing} ${current ? evidence(current) : status}
+  </section>`;
 }
 
 function evidence({ timeline, account }: Incident): TemplateResult {

@@ -1,5 +1,5 @@
 // Fetches the incident that the overview shows: the trace of a step, or of kills and restarts by
-// hand. native/synod/internal/play/incidents.go describes the fields.
+// hand. native/synod/internal/play/incident.go describes the fields.
 
 import { type Election, readElection } from "../model/election";
 import { parseTimeline, type Timeline } from "../timeline/format";
@@ -22,7 +22,12 @@ export interface Incident extends SharedTrace {
   account: { clock?: string; text: string }[];
   timeline: Timeline | undefined;
   elections: RecordedElection[];
+  /** Whether the incident is not over yet. */
+  ongoing?: boolean;
 }
+
+/** How often an incident is fetched again while it goes on. */
+const REFRESH_MS = 1500;
 
 export class Incidents {
   /** The number of the incident to show, or 0. */
@@ -36,6 +41,7 @@ export class Incidents {
   awaitsElection = false;
   /** The number of an incident outside the steps, after which the visitor has chosen a step. */
   dismissed = 0;
+  private timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private changed: () => void) {}
 
@@ -50,16 +56,22 @@ export class Incidents {
   }
 
   async load(): Promise<void> {
-    const { id } = this;
     this.current = undefined;
     this.error = undefined;
-    if (!id) return;
+    clearTimeout(this.timer);
+    if (this.id) await this.refresh();
+  }
 
+  /** Fetches the incident, and keeps doing so until it is over. */
+  private async refresh(): Promise<void> {
+    const { id } = this;
     const result = await fetchIncident(id).catch((error: Error) => error);
     // If the incident has been replaced, the next report names its successor.
     if (id !== this.id || !result) return;
-    if (result instanceof Error) this.error = result.message;
-    else this.current = result;
+    this.error = result instanceof Error ? result.message : undefined;
+    if (!(result instanceof Error)) this.current = result;
+    clearTimeout(this.timer);
+    if (this.current?.ongoing) this.timer = setTimeout(() => void this.refresh(), REFRESH_MS);
 
     const latest = this.current?.elections.at(-1);
     if (this.awaitsElection && latest) this.watch(latest);

@@ -1,9 +1,11 @@
 // The form that writes, reads and deletes a key of the live cluster.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { createRef, ref } from "lit-html/directives/ref.js";
 import type { Store } from "../state/store";
 import { KeyList } from "./key-list";
 import { KV } from "./kv-client";
+import { NO_ANSWER } from "./kv-connection";
 import { formatBytes, formatStored } from "./text";
 
 /** How many bytes of a key and of a value are shown. */
@@ -12,12 +14,14 @@ const [MAX_KEY_BYTES, MAX_VALUE_BYTES] = [200, 4096];
 const NO_USER = "user name is empty";
 /** etcd's errors that logging in may fix. */
 const NEEDS_LOGIN = new RegExp(`${NO_USER}|auth token|auth store|permission denied`);
+/** The errors that leave open whether a request has been carried out. */
+const UNDECIDED = new RegExp(`timed out|${NO_ANSWER}`);
 /** Sentences for the errors of etcd that a visitor is likely to meet. */
 const EXPLANATIONS: [string, string][] = [
   [NO_USER, "This cluster requires a user and a password."],
   ["permission denied", "Your user has no permission for that. Try another key or prefix."],
   ["no leader", "The node knows no leader. It needs a majority of the nodes to read or write."],
-  ["timed out", "No majority answered in time. A write may still take effect."],
+  ["timed out", "No majority answered in time."],
   ["leader changed", "The leader has just changed. Try again."],
   ["space exceeded", "The store is full, so it refuses writes."],
 ];
@@ -27,19 +31,49 @@ export class KeyForm {
   private kv: KV;
   private result = "";
   private showsLogin = false;
+  private form = createRef<HTMLFormElement>();
+  /** The text of the field for the key, which is kept while the form is closed. */
+  private keyText: string | undefined;
+  /** The listed key that the field stands for. Its text may be cut short, or have escapes. */
+  private opened: { key: Uint8Array; text: string } | undefined;
   /** Counts the requests, so that a late answer cannot replace a newer one. */
   private requests = 0;
 
   constructor(
-    server: () => URL | undefined,
+    servers: () => string[],
+    hiddenPrefix: () => string,
     private store: Store,
   ) {
-    this.kv = new KV(server);
+    this.kv = new KV(servers);
     this.list = new KeyList(this.kv, {
-      onOpen: (key) => void this.show(() => this.read(key)),
+      onOpen: (key) => this.open(key),
       onError: (error) => this.explain(error),
       onChange: () => store.changed(),
+      hiddenPrefix,
     });
+  }
+
+  leaveFailedServer(): void {
+    this.kv.leaveFailedServer();
+  }
+
+  private get keyField(): HTMLInputElement {
+    return this.form.value!.elements.namedItem("key") as HTMLInputElement;
+  }
+
+  /** Shows a listed key, and makes it the one that the buttons act on. */
+  private open(key: Uint8Array): void {
+    // A field would drop a line break, and then show the name of another key.
+    this.keyField.value = formatStored(key, MAX_KEY_BYTES).replaceAll("\n", "\\x0a");
+    this.keyText = this.keyField.value;
+    this.opened = { key, text: this.keyText };
+    void this.show(() => this.read(key));
+  }
+
+  private onInput(e: Event): void {
+    if (e.target !== this.keyField) return;
+    this.keyText = this.keyField.value;
+    this.opened = undefined;
   }
 
   /** Renders the form. `example` prefills a key and value, which would be risky in production. */
@@ -50,10 +84,10 @@ export class KeyForm {
     </div>`;
     return html`<h2>Keys</h2>
       ${this.list.view()}
-      <form class="keyform" @submit=${(e: SubmitEvent) =>
-        this.submit(e, (e.submitter as HTMLButtonElement).value)}>
+      <form class="keyform" ${ref(this.form)} @input=${(e: Event) => this.onInput(e)}
+        @submit=${(e: SubmitEvent) => this.submit(e, (e.submitter as HTMLButtonElement).value)}>
         <div class="command">
-          ${field("key", example ? "greeting" : "")}<span aria-hidden="true">=</span>
+          ${field("key", this.keyText ?? (example ? "greeting" : ""))}<span aria-hidden="true">=</span>
           ${field("value", example ? "hello" : "")}
         </div>
         ${this.showsLogin ? login : nothing}
@@ -70,22 +104,30 @@ export class KeyForm {
     e.preventDefault();
     const form = new FormData((e.target as Element).closest("form")!);
     const typed = (name: string): string => String(form.get(name) ?? "");
-    void this.show(async () => {
+    const key =
+      this.opened?.text === typed("key")
+        ? this.opened.key
+        : new TextEncoder().encode(typed("key"));
+    const send = async (): Promise<string> => {
       if (typed("user") || operation === "login")
         await this.kv.authenticate(typed("user"), typed("password"));
       this.showsLogin = false;
-      const result = await this.perform(operation, typed("key"), typed("value"));
+      const result = await this.perform(operation, key, typed("value"));
       void this.list.load();
       return result;
-    });
+    };
+    void this.show(send, operation === "write" || operation === "delete");
   }
 
   /** Shows the outcome of a request. */
-  private async show(send: () => Promise<string>): Promise<void> {
+  private async show(send: () => Promise<string>, changesKey = false): Promise<void> {
     const request = ++this.requests;
     this.result = "Waiting for the cluster…";
     this.store.changed();
-    const result = await send().catch((error: Error) => this.explain(error));
+    const result = await send().catch((error: Error) => {
+      const isUndecided = changesKey && UNDECIDED.test(error.message);
+      return this.explain(error) + (isUndecided ? " The change may still take effect." : "");
+    });
     if (request === this.requests) this.result = result;
     this.store.changed();
   }
@@ -96,17 +138,18 @@ export class KeyForm {
     return known?.[1] ?? message.replace(/^etcdserver: (.*)/, "The request failed: $1.");
   }
 
-  private async perform(operation: string, key: string, value: string): Promise<string> {
+  private async perform(operation: string, key: Uint8Array, value: string): Promise<string> {
+    const name = formatStored(key, MAX_KEY_BYTES);
     if (operation === "login") return "You are logged in.";
     if (operation === "write") {
       const began = performance.now();
       const revision = await this.kv.put(key, value);
       const took = Math.ceil(performance.now() - began);
-      return `Wrote “${key}” in ${took} ms (revision ${revision}).`;
+      return `Wrote “${name}” in ${took} ms (revision ${revision}).`;
     }
     if (operation === "delete")
-      return (await this.kv.delete(key)) ? `Deleted “${key}”.` : `There is no key “${key}”.`;
-    return await this.read(new TextEncoder().encode(key));
+      return (await this.kv.delete(key)) ? `Deleted “${name}”.` : `There is no key “${name}”.`;
+    return await this.read(key);
   }
 
   private async read(key: Uint8Array): Promise<string> {

@@ -1,14 +1,11 @@
 // A client for a node's /kv endpoint, which takes etcd's protobuf requests over a WebSocket.
-// native/pipeline/record.go describes the format.
+
+import { Connection, UNREACHABLE } from "./kv-connection";
 
 const RANGE = 1;
 const PUT = 2;
 const DELETE = 3;
 const AUTHENTICATE = 6;
-const HEADER_BYTES = 9;
-const UNREACHABLE = "No node can be reached.";
-/** This is longer than a node's own timeout for a request. */
-const TIMEOUT_MS = 15_000;
 
 /** The values of a message's fields, by number. */
 type Fields = Map<number, (number | Uint8Array)[]>;
@@ -20,21 +17,33 @@ export interface Page {
   count: number;
 }
 
-interface Waiting {
-  resolve(answer: Fields): void;
-  reject(error: Error): void;
+/** The keys from `first` up to, but not including, `end`. A zero byte means "no bound". */
+export interface KeyRange {
+  first: Uint8Array;
+  end: Uint8Array;
+}
+
+export function rangeOfPrefix(prefix: string): KeyRange {
+  // UTF-8 has no byte 255, so the end cannot overflow.
+  const first = new TextEncoder().encode(prefix || "\0");
+  const end = first.map((byte, i) => (prefix && i === first.length - 1 ? byte + 1 : byte));
+  return { first, end };
 }
 
 export class KV {
-  private socket: Promise<WebSocket> | undefined;
-  private waiting = new Map<number, Waiting>();
-  private lastID = 0;
+  private connection: Connection | undefined;
 
-  /** `server` chooses the node for each new connection. */
-  constructor(private server: () => URL | undefined) {}
+  /** `servers` returns the addresses of the nodes that seem to work, the best one first. */
+  constructor(private servers: () => string[]) {}
+
+  /** Closes the connection if its node has failed. A frozen node would keep it open forever. */
+  leaveFailedServer(): void {
+    if (this.connection && !this.servers().includes(this.connection.address))
+      this.connection.close();
+  }
 
   /** Returns the revision of the write. */
-  async put(key: string, value: string): Promise<number> {
+  async put(key: Uint8Array, value: string): Promise<number> {
     const header = decode((await this.request(PUT, key, value)).get(1)?.[0]);
     return integer(header, 3);
   }
@@ -44,20 +53,16 @@ export class KV {
     return pair.size ? { value: bytes(pair, 5), revision: integer(pair, 3) } : undefined;
   }
 
-  /** Returns the first keys with a prefix that follow `after`, without fetching their values. */
-  async list(prefix: string, after: Uint8Array | undefined, limit: number): Promise<Page> {
-    // etcd takes a zero byte for "no bound". UTF-8 has no byte 255, so the end cannot overflow.
-    const first = new TextEncoder().encode(prefix || "\0");
-    const end = first.map((byte, i) => (prefix && i === first.length - 1 ? byte + 1 : byte));
-    const from = after ? new Uint8Array([...after, 0]) : first;
+  /** Returns the first keys of a range, without fetching their values. */
+  async list({ first, end }: KeyRange, limit: number): Promise<Page> {
     const keysOnly = 1;
-    const answer = await this.request(RANGE, from, end, limit, 0, 0, 0, 0, keysOnly);
+    const answer = await this.request(RANGE, first, end, limit, 0, 0, 0, 0, keysOnly);
     const keys = (answer.get(2) ?? []).map((pair) => bytes(decode(pair), 1));
     return { keys, count: integer(answer, 4) };
   }
 
   /** Deletes a key, and returns whether it existed. */
-  async delete(key: string): Promise<boolean> {
+  async delete(key: Uint8Array): Promise<boolean> {
     return (await this.request(DELETE, key)).has(2);
   }
 
@@ -68,61 +73,24 @@ export class KV {
 
   /** Sends a request with these values as its fields 1, 2 and so on. */
   private async request(method: number, ...fields: Field[]): Promise<Fields> {
-    if (!this.socket) {
-      const address = this.server();
-      if (!address) throw new Error(UNREACHABLE);
-      this.socket = this.connect(address);
+    const body = encode(fields);
+    const first = this.connect();
+    try {
+      return decode(await first.request(method, body));
+    } catch (error) {
+      // Only a read can be repeated safely, and only another node may do better.
+      const [best = first.address] = this.servers();
+      if (method !== RANGE || !first.isClosed || best === first.address) throw error;
+      return decode(await this.connect().request(method, body));
     }
-    const socket = await this.socket;
-    const [id, body] = [++this.lastID, encode(fields)];
-    const record = new Uint8Array(HEADER_BYTES + body.length);
-    const view = new DataView(record.buffer);
-    view.setUint32(0, id, true);
-    view.setUint8(4, method);
-    view.setUint32(5, body.length, true);
-    record.set(body, HEADER_BYTES);
-    socket.send(record);
-    setTimeout(() => this.giveUp(id), TIMEOUT_MS);
-    return new Promise((resolve, reject) => this.waiting.set(id, { resolve, reject }));
   }
 
-  private giveUp(id: number): void {
-    this.waiting
-      .get(id)
-      ?.reject(new Error("There was no answer. A write may still take effect."));
-    this.waiting.delete(id);
-  }
-
-  private connect(address: URL): Promise<WebSocket> {
-    return new Promise((resolve, reject) => {
-      const socket = new WebSocket(address, "synod.kv.1");
-      socket.binaryType = "arraybuffer";
-      // A frozen node accepts the connection, but never completes the handshake.
-      const timeout = setTimeout(() => socket.close(), TIMEOUT_MS);
-      socket.onopen = () => {
-        clearTimeout(timeout);
-        resolve(socket);
-      };
-      socket.onmessage = (e: MessageEvent<ArrayBuffer>) => this.receive(e.data);
-      socket.onclose = () => {
-        this.socket = undefined;
-        reject(new Error(UNREACHABLE));
-        for (const id of this.waiting.keys()) this.giveUp(id);
-      };
-    });
-  }
-
-  private receive(message: ArrayBuffer): void {
-    const view = new DataView(message);
-    for (let at = 0; at < message.byteLength; ) {
-      const id = view.getUint32(at, true);
-      const body = new Uint8Array(message, at + HEADER_BYTES, view.getUint32(at + 5, true));
-      if (view.getUint8(at + 4))
-        this.waiting.get(id)?.reject(new Error(new TextDecoder().decode(body)));
-      else this.waiting.get(id)?.resolve(decode(body));
-      this.waiting.delete(id);
-      at += HEADER_BYTES + body.length;
-    }
+  private connect(): Connection {
+    if (this.connection && !this.connection.isClosed) return this.connection;
+    const [address] = this.servers();
+    if (!address) throw new Error(UNREACHABLE);
+    this.connection = new Connection(address);
+    return this.connection;
   }
 }
 

@@ -4,6 +4,7 @@ import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { Picture } from "../state/store";
 import type { ClusterApp } from "./cluster";
 import { healthView, verdict } from "./health";
+import { openIncidentDiagram } from "./incident-diagram";
 import { electionView, incidentHeading, incidentToShow, incidentView } from "./incident-view";
 import { saveLastMinute } from "./last-minute";
 import { livePicture } from "./picture";
@@ -88,6 +89,8 @@ function actionBar(app: ClusterApp): TemplateResult {
     root!.querySelector<HTMLElement>(".store")?.focus();
   };
   const open = (picture: Picture) => (): void => {
+    if (picture === "diagram" && openIncidentDiagram(app)) return;
+    cluster.catchBack();
     cluster.showDetails(true);
     store.set({ tab: "cluster", picture });
   };

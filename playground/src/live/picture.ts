@@ -7,7 +7,7 @@ import { clusterView, SELECT } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
 import type { FrameMessage, FrameNode } from "../engine/frame";
 import { messagesAt } from "../model/run-cluster";
-import { currentStep, invitesKill, runStep, toggleProcess } from "./actions";
+import { currentStep, invitesKill, isSecondClick, runStep, toggleProcess } from "./actions";
 import type { ClusterApp } from "./cluster";
 import { Scene } from "./scene";
 import { describe, printable } from "./sentence";
@@ -77,6 +77,7 @@ export function livePicture(
       const node = nodes[index]!;
       const member = processOf(node);
       if (!member) select({ is: "node", node: traced.indexOf(node.name) }, event);
+      else if (isSecondClick(event)) return;
       else if (suggested.includes(node)) runStep(app, currentStep(cluster));
       else toggleProcess(app, member);
     },

@@ -138,7 +138,11 @@ export class Reports {
 /** Sends a request to `synod play`. Throws the server's reason if that fails. */
 export async function post(path: string): Promise<Response> {
   // Under the page's own referrer policy, some browsers would hide the origin from the server.
-  const answer = await fetch(path, { method: "POST", referrerPolicy: "same-origin" });
+  const answer = await fetch(path, { method: "POST", referrerPolicy: "same-origin" }).catch(
+    () => {
+      throw new Error("synod play does not answer, so it may have stopped");
+    },
+  );
   if (!answer.ok) throw new Error((await answer.text()).trim());
   return answer;
 }

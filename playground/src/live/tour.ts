@@ -6,6 +6,7 @@ import { icon } from "../ui/icons";
 import {
   chooseStep,
   currentStep,
+  isSecondClick,
   reportOf,
   restartAll,
   runStep,
@@ -97,7 +98,7 @@ function buttons({ cluster }: ClusterApp, all: Offer[]): TemplateResult {
   return html`<div class="proceed">
     ${all.map(
       ([label, act], i) => html`<button class="button ${i ? "" : "filled"}" aria-disabled=${busy}
-        .textContent=${label} @click=${busy ? nothing : act}></button>`,
+        .textContent=${label} @click=${(event: Event) => busy || isSecondClick(event) || act()}></button>`,
     )}
   </div>`;
 }

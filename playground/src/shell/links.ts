@@ -91,21 +91,25 @@ export function copySearchLink(app: SettingsApp, scenario: string): void {
 }
 
 /** Copies the link to a trace that is not open. */
-export function copyTraceLink(app: App, { trace, notice }: SharedTrace): void {
+export function copyTraceLink(app: App, shared: Promise<SharedTrace>): void {
+  let contents = "";
   const link = async (): Promise<string> => {
+    const { trace, notice } = await shared;
+    contents = notice;
     const fragment = await encodeTrace(trace, undefined);
     if (!fragment) throw new Error("the trace is too large; save it as a web page");
     return app.address.base + fragment;
   };
   copy(app, {
     text: link,
-    notice: () => [`Link copied. ${notice}`.trimEnd()],
-    savePage: () => saveTracePage(app, trace),
+    notice: () => [`Link copied. ${contents}`.trimEnd()],
+    savePage: () => saveTracePage(app, shared),
   });
 }
 
-export function saveTracePage(app: App, lines: string): void {
-  void save(app, pageOfTrace(app, lines));
+export function saveTracePage(app: App, shared: Promise<SharedTrace>): void {
+  const page = shared.then(({ trace }) => pageOfTrace(app, trace));
+  void save(app, page);
 }
 
 /** Copies a sentence about a level of the game, followed by its link. */

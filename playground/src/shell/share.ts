@@ -12,7 +12,7 @@ import { missingFrom } from "../play/safeguards";
 import { briefAccount } from "./account";
 import { captionAt } from "./caption";
 import { clusterAtMoment } from "./cluster-picture";
-import { shareIncident } from "./share-incident";
+import { shareCluster } from "./share-incident";
 import { replayToRead } from "./trace-election";
 import { showsTimeline } from "./trace-timeline";
 
@@ -24,8 +24,6 @@ const CAPTION_STEPS = 20;
 
 /** Opens the Share menu below a button. The code of the exports is fetched on first use. */
 export function share(app: SettingsApp, button: HTMLElement): void {
-  if (hasCluster(app) && shareIncident(app, button)) return;
-
   replayToRead(app)?.pause();
   app.player.stop(); // share the moment at which the button was pressed
   const shown = {
@@ -36,7 +34,11 @@ export function share(app: SettingsApp, button: HTMLElement): void {
     footage: hasAccount(app.run.state.trace) ? undefined : () => footage(app),
   };
   import("../export/exports").then(
-    ({ openShare }) => openShare(app, button, shown),
+    ({ openShare, savePicture }) => {
+      if (hasCluster(app) && app.cluster.controlled && app.run === app.cluster.run)
+        shareCluster(app, button, () => savePicture(app, shown));
+      else openShare(app, button, shown);
+    },
     () => app.session.toast("The share menu could not be loaded. Check your connection."),
   );
 }
