@@ -287,7 +287,7 @@ func TestLastMinuteOfTheDemoClusterIncludesAKilledAndAFrozenNode(t *testing.T) {
 	}
 	put(t, p.client(t), "a", "1")
 	// The request also makes every node write its recording.
-	require.Contains(t, lastMinute().Notice, "keys or values")
+	require.NotContains(t, lastMinute().Notice, "keys or values")
 
 	require.Equal(t, http.StatusNoContent, p.post(t, "nodes/1/stop", nil))
 	frozen := nodePID(t, p.dataDir, 2)
@@ -300,6 +300,36 @@ func TestLastMinuteOfTheDemoClusterIncludesAKilledAndAFrozenNode(t *testing.T) {
 	require.NotContains(t, m.Trace, `"node":"2","kind":"crash"`)
 	require.Regexp(t, `"account-(line|incident)","note":"[^"]*[Nn]ode 1\b`, m.Trace)
 	require.Contains(t, outputOf(t, "", "run", m.Link), "What happened")
+}
+
+func TestTracesOfPlayHoldKeysAndValuesOnlyOnRequest(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	for _, flags := range [][]string{nil, {"--trace-values"}} {
+		p := startPlay(t, append(flags, "--nodes=1")...)
+		put(t, p.client(t), "db/password", "correct-horse")
+
+		dir := t.TempDir()
+		outputOf(t, "", "trace", "--endpoint", p.nodes(t)[0].Client, "--out", filepath.Join(dir, "t.jsonl"))
+		var minute play.LastMinute
+		require.Equal(t, http.StatusOK, p.post(t, "last-minute", &minute))
+		shared := minute.Trace + minute.Excerpt
+
+		written, err := filepath.Glob(filepath.Join(dir, "*"))
+		require.NoError(t, err)
+		recorded, err := filepath.Glob(filepath.Join(p.dataDir, "node1", "flight-*"))
+		require.NoError(t, err)
+		for _, name := range append(written, recorded...) {
+			content, err := os.ReadFile(name)
+			require.NoError(t, err)
+			shared += string(content)
+		}
+
+		require.Contains(t, shared, `"kind":"chosen"`)
+		for _, secret := range []string{"db/password", "correct-horse"} {
+			require.Equal(t, flags != nil, strings.Contains(shared, secret), flags)
+		}
+	}
 }
 
 // hasExited reports whether a process has ended. An orphan remains a zombie until process 1 reaps

@@ -21,7 +21,8 @@
 // or values, are served under any name.
 //
 // Anyone who can reach the listener can read everything on it, unless Options.Certificates requires
-// client certificates. The trace contains keys and values only with `synod serve --trace-values`.
+// client certificates. The trace contains keys and values only if node.Config has TraceValues or
+// FeedValues, as under `synod serve --trace-values` and `synod play`.
 package web
 
 import (

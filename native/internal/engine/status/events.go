@@ -46,7 +46,11 @@ type Events struct {
 	quietPeriods     int // consecutive periods that used at most half of the rate limit
 	budgetRefilledAt paxos.Time
 	lineBuf          []byte
-	awaitingSync     []eventAwaitingSync
+	feedLineBuf      []byte
+	// feedValue replaces lineBuf[valueFrom:valueTo] in the live feed, unless it is empty.
+	feedValue          string
+	valueFrom, valueTo int
+	awaitingSync       []eventAwaitingSync
 	// acceptedEndByPeer holds, for each peer, the end of the slot range in the last Accepted
 	// message exchanged with that peer.
 	acceptedEndByPeer [paxos.MaxNodes]paxos.Slot
@@ -67,7 +71,13 @@ type eventAwaitingSync struct {
 	kind   trace.Kind
 	ballot paxos.Ballot
 	slot   paxos.Slot
-	value  string
+	value  entryText
+}
+
+// An entryText represents an entry in events.
+type entryText struct {
+	recorded string
+	live     string // for the feed, if it differs
 }
 
 // NewEvents returns an Events for the node that c configures.
@@ -186,6 +196,7 @@ func (ev *Events) slotsOfMessage(kind trace.Kind, m *paxos.Message) (first, n ui
 // beginJSONLine starts the JSON line of an event. The caller must add the other fields in the same
 // order as trace.Log.AppendJSON.
 func (ev *Events) beginJSONLine(kind trace.Kind) {
+	ev.feedValue = ""
 	b := append(ev.lineBuf[:0], `{"event":`...)
 	b = strconv.AppendUint(b, ev.nextEventNumber, 10)
 	b = append(b, `,"at":`...)
@@ -199,6 +210,13 @@ func (ev *Events) addTextField(key, text string) {
 	if text != "" {
 		ev.lineBuf = trace.AppendString(append(ev.lineBuf, key...), text)
 	}
+}
+
+func (ev *Events) addValueField(value entryText) {
+	ev.feedValue = value.live
+	ev.valueFrom = len(ev.lineBuf)
+	ev.addTextField(`,"value":`, value.recorded)
+	ev.valueTo = len(ev.lineBuf)
 }
 
 func (ev *Events) addNumberField(key string, n uint64) {
@@ -241,8 +259,18 @@ func (ev *Events) appendUnnumberedLine(dst []byte) []byte {
 func (ev *Events) publishLineToFeed() {
 	ev.nextEventNumber++
 	if ev.cfg.Feed != nil {
-		_ = ev.cfg.Feed.Publish(ev.lineBuf) // a line is never empty or too long
+		_ = ev.cfg.Feed.Publish(ev.lineForFeed()) // a line is never empty or too long
 	}
+}
+
+func (ev *Events) lineForFeed() []byte {
+	if ev.feedValue == "" {
+		return ev.lineBuf
+	}
+	b := append(ev.feedLineBuf[:0], ev.lineBuf[:ev.valueFrom]...)
+	b = trace.AppendString(append(b, `,"value":`...), ev.feedValue)
+	ev.feedLineBuf = append(b, ev.lineBuf[ev.valueTo:]...)
+	return ev.feedLineBuf
 }
 
 func (ev *Events) passLineToRecorderAndHook() {
@@ -282,9 +310,9 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 		return
 	}
 
-	value := ""
+	var value entryText
 	if len(m.Entries) > 0 {
-		value = ev.entryText(&m.Entries[0])
+		value = ev.describeEntry(&m.Entries[0])
 	}
 
 	ev.beginJSONLine(kind)
@@ -295,7 +323,7 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	ev.addBallotField(`,"ballot":`, m.Ballot)
 	ev.addBallotField(`,"vballot":`, m.VBallot)
 	ev.addNumberField(`,"slot":`, uint64(m.Span.Lo))
-	ev.addTextField(`,"value":`, value)
+	ev.addValueField(value)
 	if n := len(m.Entries); n > 1 {
 		ev.addTextField(`,"note":`, strconv.Itoa(n)+" slots")
 	}
@@ -324,7 +352,7 @@ func (ev *Events) Write(rec *paxos.Record) {
 	switch rec.Kind {
 	case paxos.Promised:
 		ev.awaitingSync = append(ev.awaitingSync,
-			eventAwaitingSync{rec.LSN, trace.Promise, rec.Ballot, 0, ""})
+			eventAwaitingSync{rec.LSN, trace.Promise, rec.Ballot, 0, entryText{}})
 	case paxos.Accepted:
 		lo := uint64(rec.Span.Lo)
 		n := uint64(len(rec.Entries))
@@ -335,7 +363,7 @@ func (ev *Events) Write(rec *paxos.Record) {
 				trace.Accept,
 				rec.Ballot,
 				rec.Span.Lo + paxos.Slot(i),
-				ev.entryText(&rec.Entries[i]),
+				ev.describeEntry(&rec.Entries[i]),
 			})
 		}
 	}
@@ -371,7 +399,7 @@ func (ev *Events) emitChosen(s paxos.Slot, e *paxos.Entry) {
 	if !ev.takeRateLimitToken() {
 		return
 	}
-	value := ev.entryText(e)
+	value := ev.describeEntry(e)
 	ev.emitSlotEvent(trace.Chosen, 0, s, value)
 	if ev.takeRateLimitToken() {
 		ev.emitSlotEvent(trace.Execute, 0, s, value)
@@ -390,7 +418,7 @@ func (ev *Events) Role(r *recording.Replica) {
 		if leads {
 			kind = trace.Lead
 		}
-		ev.emitSlotEvent(kind, r.Ballot(), 0, "")
+		ev.emitSlotEvent(kind, r.Ballot(), 0, entryText{})
 	}
 }
 
@@ -419,23 +447,28 @@ func (ev *Events) beginConfigureLine(era *paxos.Governed, remark string) {
 	}
 }
 
-func (ev *Events) emitSlotEvent(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value string) {
+func (ev *Events) emitSlotEvent(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value entryText) {
 	ev.beginJSONLine(kind)
 	ev.addBallotField(`,"ballot":`, b)
 	ev.addNumberField(`,"slot":`, uint64(s))
-	ev.addTextField(`,"value":`, value)
+	ev.addValueField(value)
 	ev.emitJSONLine()
 }
 
-// entryText returns the text that represents an entry in events: a description of the command if
-// Config.TraceValues is set, and otherwise its digest and length.
-func (ev *Events) entryText(e *paxos.Entry) string {
+// describeEntry returns a command's digest and length. With Config.TraceValues, it returns a
+// description of the command instead, and with Config.FeedValues it does so only for the feed.
+func (ev *Events) describeEntry(e *paxos.Entry) entryText {
 	if e.Kind != paxos.Value {
-		return e.Kind.String()
+		return entryText{recorded: e.Kind.String()}
 	}
 	if ev.cfg.TraceValues {
-		return ev.cfg.Codec.Describe(e.Data)
+		return entryText{recorded: ev.cfg.Codec.Describe(e.Data)}
 	}
+
 	b := strconv.AppendUint(make([]byte, 0, 32), e.Digest()|1<<63, 16) // always 16 digits
-	return string(strconv.AppendInt(append(b, '/'), int64(len(e.Data)), 10))
+	text := entryText{recorded: string(strconv.AppendInt(append(b, '/'), int64(len(e.Data)), 10))}
+	if ev.cfg.FeedValues {
+		text.live = ev.cfg.Codec.Describe(e.Data)
+	}
+	return text
 }

@@ -320,6 +320,9 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 	if c.flags.showValuesInTrace {
 		args = append(args, "--trace-values")
 	}
+	if c.flags.showValuesInPage {
+		args = append(args, "--page-values")
+	}
 
 	return args
 }

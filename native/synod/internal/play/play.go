@@ -44,6 +44,7 @@ type playFlags struct {
 	publicURL                       string
 	duration                        time.Duration
 	showValuesInTrace               bool
+	showValuesInPage                bool
 	nodeCount, basePort             int
 	nodeCountGiven, portGiven       bool
 }
@@ -63,7 +64,8 @@ while a client writes. Each reports how long writes paused, and reads all of the
 need at least three nodes, and are not available with --data-dir.
 
 After a step, a kill or a restart, the page shows a timeline of what happened, and can play any
-election from the messages that the nodes have recorded.
+election from the messages that the nodes have recorded. The page shows keys and values, but the
+nodes do not record them, so no trace, link or saved page has them unless you set --trace-values.
 
 Everything listens on 127.0.0.1 only. The page uses the base port, and node 1 uses the next three
 ports for clients, peers and HTTP. Each further node adds 100 to these. If a port is busy and you
@@ -81,6 +83,7 @@ Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
 			ctx, stop := signal.NotifyContext(c.Context(), signals...)
 			defer stop()
 			f.nodeCountGiven = c.Flags().Changed("nodes")
+			f.showValuesInPage = f.showValuesInTrace || !c.Flags().Changed("trace-values")
 			f.portGiven = c.Flags().Changed("base-port")
 			if err := f.validate(); err != nil {
 				return cli.BadInput(err)
@@ -99,8 +102,8 @@ Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
 		"stop after this `DURATION`, such as 10m; 0 runs until you interrupt it")
 	flags.StringVar(&f.recordingDir, "record", "",
 		"record the inputs of each node in `DIR`, for 'synod replay'; it is created if needed")
-	flags.BoolVar(&f.showValuesInTrace, "trace-values", true,
-		"show keys and values in the page and in traces; =false shows digests instead")
+	flags.BoolVar(&f.showValuesInTrace, "trace-values", false,
+		"put keys and values into traces, links and saved pages, and not only on the live page; =false shows digests there too")
 	flags.StringVar(&f.logLevel, "log-level", "error",
 		"lowest `LEVEL` that the nodes log: debug, info, warn or error")
 	flags.StringVar(&f.publicURL, "public-url", "",

@@ -52,6 +52,7 @@ type serveFlags struct {
 	showValuesInTrace                  bool
 
 	exitOnStdinEOF, inheritSockets bool
+	showValuesInPage               bool
 
 	folder            string // the folder that --config names, if any
 	record            *recordKeeper
@@ -218,7 +219,9 @@ func (f *serveFlags) register(c *cobra.Command) {
 		"stop when standard input is closed")
 	flags.BoolVar(&f.inheritSockets, "inherit", false,
 		"use the inherited file descriptors 3, 4 and 5 as the client, peer and HTTP listeners")
-	for _, own := range []string{"until-stdin-ends", "inherit"} { // only for 'synod play'
+	flags.BoolVar(&f.showValuesInPage, "page-values", false,
+		"show keys and values in the web page and /trace, but do not record them")
+	for _, own := range []string{"until-stdin-ends", "inherit", "page-values"} { // only for 'synod play'
 		if err := flags.MarkHidden(own); err != nil {
 			panic(err) // the flag is defined above
 		}
@@ -361,6 +364,7 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 		Beat:              f.heartbeatInterval,
 		Record:            f.recordingFile,
 		TraceValues:       f.showValuesInTrace,
+		FeedValues:        f.showValuesInPage,
 		WitnessSecretFile: f.witnessSecretFile,
 		Name:              f.nodeName,
 		Priority:          f.leaderPriority,
