@@ -126,7 +126,14 @@ func (p *playProcess) provokeDuel(t *testing.T) (victim int, in play.Incident) {
 	})
 	time.Sleep(600 * time.Millisecond) // the old leader must be too late to take part
 	signal(syscall.SIGCONT, leaderPID)
-	return leader, p.latestIncident(t)
+	resumedAt := time.Now()
+
+	// The length of the pause is known only once the old leader is back.
+	for in = p.latestIncident(t); in.Ongoing; in = p.latestIncident(t) {
+		require.Less(t, time.Since(resumedAt), waitLimit, "the incident does not end")
+		time.Sleep(pollInterval)
+	}
+	return leader, in
 }
 
 // traceEvent is a line of a trace, without the fields that depend on where the trace begins.

@@ -1,7 +1,9 @@
 package tests
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -172,15 +174,42 @@ func TestKillFromATerminalEndsTheStepAtOnce(t *testing.T) {
 	p := openWholeCluster(t)
 	p.clickOn(element(".steps"))
 	p.clickOn(menuEntry("4. Wipe a disk"))
-	p.press(".proceed", "Wipe a disk")
-	p.wait(element("[data-phase=recovering]"))
-	bystander := otherNodes(p.firstVictim())[0]
-	p.signal(bystander, syscall.SIGKILL)
-	p.awaitText(".incident-account", "is killed")
-	require.Contains(t, eval[string](p.tab, `fetch("cluster.json").then((answer) => answer.text())`),
-		"node "+bystander+" has ended during the step")
-	require.NotContains(t, p.text(".proceed"), "Measuring")
+	p.awaitText(".proceed .filled", "Wipe a disk")
+	origin := eval[string](p.tab, "location.origin")
+	var report struct {
+		Nodes []struct{ PID int }
+		Tour  struct {
+			Steps []struct {
+				Phase, Error string
+				Through      int
+			}
+		}
+	}
+	// A busy browser could take longer to answer than the step lasts, so ask the command directly.
+	awaitPhase := func(phase string) {
+		require.Eventually(t, func() bool {
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, origin+"/cluster.json", nil)
+			if err != nil {
+				return false
+			}
+			answer, err := http.DefaultClient.Do(r)
+			if err != nil {
+				return false
+			}
+			defer answer.Body.Close()
+			err = json.NewDecoder(answer.Body).Decode(&report)
+			return err == nil && len(report.Tour.Steps) > 0 && report.Tour.Steps[0].Phase == phase
+		}, waitLimit, 50*time.Millisecond)
+	}
+
+	eval[bool](p.tab, element(".proceed .filled")+".click(), true")
+	awaitPhase("recovering")
+	bystander := report.Tour.Steps[0].Through
+	require.NoError(t, syscall.Kill(report.Nodes[bystander-1].PID, syscall.SIGKILL))
+	awaitPhase("failed")
+	require.Contains(t, report.Tour.Steps[0].Error, fmt.Sprintf("node %d has ended", bystander))
 	p.awaitText(".incident-account", "is deleted")
+	require.NotContains(t, p.text(".proceed"), "Measuring")
 }
 
 func TestDoubleClickOnANodeOnlyKillsIt(t *testing.T) {
@@ -203,7 +232,7 @@ func TestDiagramOpensAtTheStageOfTheReplayAndBackReturns(t *testing.T) {
 	p.clickOn(stageButton("Prepare"))
 	p.press(".action-bar", "Diagram")
 	p.wait(element("#diagram") + `.checkVisibility() && location.hash.startsWith("#t=")`)
-	p.awaitText("#narration", "prepare")
+	p.awaitText("#story", "sends prepare")
 	require.Less(t, p.position(), 40)
 
 	p.do("history.back()")
