@@ -55,23 +55,11 @@ func protocolWithDefaults(p *scenario.Protocol) []string {
 	given := known.Given(p.Get)
 	for _, option := range known.Options {
 		// This option only supplies the values of others.
-		if option.Name != "defaults" {
+		if option.Name != defaultsOption {
 			words = append(words, strings.Join(given[option.Name], ","))
 		}
 	}
 	return words
-}
-
-// differsOnlyInDefaults reports whether two protocol lines say the same, although one has the
-// option defaults, which an earlier release's link gets when it is read.
-func differsOnlyInDefaults(a, b scenario.Protocol) bool {
-	if slices.Equal(a.Get("defaults"), b.Get("defaults")) {
-		return false
-	}
-	isDefaults := func(o scenario.Option) bool { return o.Key == "defaults" }
-	a.Options = slices.DeleteFunc(slices.Clone(a.Options), isDefaults)
-	b.Options = slices.DeleteFunc(slices.Clone(b.Options), isDefaults)
-	return slices.Equal(protocolWithDefaults(&a), protocolWithDefaults(&b))
 }
 
 // compareSettings returns an error for the first setting that differs from the exercise's.
@@ -79,10 +67,6 @@ func (e *Exercise) compareSettings(answer *scenario.File, h *scenario.Header) er
 	given := settingsOf(h)
 	for i, want := range settingsOf(&e.task.Header) {
 		if isEquivalent(want.value, given[i].value) {
-			continue
-		}
-		// The answer's steps run with the exercise's defaults, so its own cannot help it.
-		if want.keyword == "protocol" && differsOnlyInDefaults(h.Protocol, e.task.Header.Protocol) {
 			continue
 		}
 

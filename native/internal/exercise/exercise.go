@@ -7,6 +7,7 @@
 //
 // Only those last steps are taken from an answer. The run that is judged gets its settings, its
 // opening steps and its goals from the exercise, so nothing else in an answer can make it pass.
+// The one exception is that a saved answer keeps the defaults of its release, and its result says so.
 //
 // playground/src/shell/exercise.ts recognizes an exercise on the page by the same rules.
 package exercise
@@ -28,18 +29,22 @@ const answerComment = "The answer begins here."
 // Exercise is a teacher's scenario, against which answers can be checked.
 type Exercise struct {
 	file    *scenario.File
+	source  Source
 	task    *scenario.Scenario
 	opening []*scenario.Step
 	// firstGoal is the index in the task's body at which an answer's steps are inserted.
 	firstGoal int
 	// firstFreeEvent is the first event after which a step can run without changing the opening.
 	firstFreeEvent uint64
+	// openingErr says why the task is not an exercise with its own defaults.
+	openingErr error
 }
 
 // Result is the verdict on one answer.
 type Result struct {
 	Passed bool
 	Reason string // why the answer fails
+	Note   string // which defaults were used, if the answer and the exercise differ in them
 	Line   int    // the line of the answer that breaks a rule, or 0
 	Steps  int    // the number of steps after the opening steps
 	Goals  []Goal // empty if the answer breaks a rule
@@ -66,7 +71,7 @@ func errorAt(line int, text, problem string) error {
 }
 
 // New returns the exercise that f describes. The error says why f is not an exercise.
-func New(f *scenario.File) (*Exercise, error) {
+func New(f *scenario.File, source Source) (*Exercise, error) {
 	task, err := onlyRun(f)
 	if err != nil {
 		return nil, err
@@ -78,23 +83,34 @@ func New(f *scenario.File) (*Exercise, error) {
 		return nil, err
 	}
 
-	e := &Exercise{file: f, task: task, opening: stepsOf(task)}
+	e := &Exercise{file: f, source: source, task: task, opening: stepsOf(task)}
 	if len(e.opening) > 0 {
 		last := scenario.Statement(e.opening[len(e.opening)-1])
 		e.firstGoal = slices.Index(task.Body, last) + 1
 	}
 
+	// An exercise that was written for release 0.12 must still check the answers of that release.
+	e.openingErr = e.runOpening()
+	if e.openingErr != nil && !e.worksWithOldDefaults() {
+		return nil, e.openingErr
+	}
+	return e, nil
+}
+
+// runOpening runs the opening steps and sets firstFreeEvent. The error says why they leave nothing
+// to solve.
+func (e *Exercise) runOpening() error {
 	start, err := e.run(nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	e.firstFreeEvent = firstFreeEvent(start, e.opening)
 
 	verdict := start.Verdict()
 	if err := checkUnsolved(verdict.Expectations); err != nil {
-		return nil, err
+		return err
 	}
-	return e, checkNoFatalViolation(&verdict)
+	return checkNoFatalViolation(&verdict)
 }
 
 // onlyRun returns the run that f describes, unless f has several runs or a search.
@@ -191,28 +207,30 @@ func firstFreeEvent(start *scenario.Run, opening []*scenario.Step) uint64 {
 }
 
 // Check judges an answer.
-func (e *Exercise) Check(answer *scenario.File) Result {
-	result := e.check(answer)
-	if !result.Passed && e.lacksDefaultsOf(answer) {
-		result.Reason += "; the answer has the defaults of release 0.12, so add `defaults=0.12` to the exercise's `protocol` line to check it as it ran"
+func (e *Exercise) Check(f *scenario.File, source Source) Result {
+	parsed, err := onlyRun(f)
+	if err != nil {
+		return refusal(err)
 	}
+
+	ours, theirs, note := e.reconcileDefaults(parsed.Header.Protocol, source)
+	answer := *parsed
+	answer.Header.Protocol = theirs
+	exercise := e
+	if note != "" {
+		exercise = e.withProtocol(ours)
+	}
+
+	result := exercise.check(f, &answer)
+	result.Note = note
 	return result
 }
 
-// lacksDefaultsOf reports whether an answer was made with the defaults of release 0.12, and is
-// checked with other ones.
-func (e *Exercise) lacksDefaultsOf(f *scenario.File) bool {
-	answer, err := onlyRun(f)
-	if err != nil {
-		return false
+func (e *Exercise) check(f *scenario.File, answer *scenario.Scenario) Result {
+	if e.openingErr != nil {
+		return Result{Reason: "the task is not an exercise with these defaults: " + e.openingErr.Error()}
 	}
-	theirs, ours := answer.Header.Protocol, e.task.Header.Protocol
-	return slices.Contains(theirs.Get("defaults"), "0.12") && differsOnlyInDefaults(theirs, ours) &&
-		!slices.Equal(protocolWithDefaults(&theirs), protocolWithDefaults(&ours))
-}
-
-func (e *Exercise) check(answer *scenario.File) Result {
-	steps, err := e.ownSteps(answer)
+	steps, err := e.ownSteps(f, answer)
 	if err != nil {
 		return refusal(err)
 	}
@@ -246,11 +264,7 @@ func (e *Exercise) check(answer *scenario.File) Result {
 }
 
 // ownSteps returns the steps that an answer adds, or the first rule that it breaks.
-func (e *Exercise) ownSteps(f *scenario.File) ([]*scenario.Step, error) {
-	answer, err := onlyRun(f)
-	if err != nil {
-		return nil, err
-	}
+func (e *Exercise) ownSteps(f *scenario.File, answer *scenario.Scenario) ([]*scenario.Step, error) {
 	if err := e.compareSettings(f, &answer.Header); err != nil {
 		return nil, err
 	}

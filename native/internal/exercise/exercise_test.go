@@ -45,9 +45,9 @@ func parse(t testing.TB, text string) *scenario.File {
 
 func checkAnswer(t testing.TB, task, answer string) Result {
 	t.Helper()
-	e, err := New(parse(t, task))
+	e, err := New(parse(t, task), FromFile)
 	require.NoError(t, err)
-	return e.Check(parse(t, answer))
+	return e.Check(parse(t, answer), FromFile)
 }
 
 // edited returns the solved exercise with a part replaced.
@@ -200,7 +200,7 @@ func TestScenarioThatIsNoExerciseIsRefused(t *testing.T) {
 		strings.Replace(task, "by-hand", "timed", 1):                  "schedule by-hand",
 		settings + "# " + answerComment + "\nP1 proposes x\n" + goals: "begins an answer",
 	} {
-		_, err := New(parse(t, text))
+		_, err := New(parse(t, text), FromFile)
 		require.ErrorContains(t, err, reason, text)
 	}
 }
@@ -213,7 +213,7 @@ func TestOpeningThatViolatesSafetyIsAnExerciseOnlyIfAnAnswerCanPass(t *testing.T
 		"expect A1 is down\n",
 		"expect chosen-once\nexpect breaks agree\n",
 	} {
-		_, err := New(parse(t, broken+goals))
+		_, err := New(parse(t, broken+goals), FromFile)
 		require.ErrorContains(t, err, "already violate chosen-once", goals)
 	}
 
@@ -356,7 +356,7 @@ func TestExercisesOfTheGuideAreUnsolvedAndCanBeSolved(t *testing.T) {
 func FuzzCheck(f *testing.F) {
 	f.Add(solved)
 	f.Add(task + "forge accept(n=9 v=milk) P2 -> A1 A2\ndeliver all accept\n")
-	e, err := New(parse(f, task))
+	e, err := New(parse(f, task), FromFile)
 	require.NoError(f, err)
 
 	f.Fuzz(func(t *testing.T, text string) {
@@ -364,7 +364,7 @@ func FuzzCheck(f *testing.F) {
 		if err != nil {
 			return
 		}
-		result := e.Check(answer)
+		result := e.Check(answer, FromFile)
 		require.Equal(t, result.Passed, result.Reason == "")
 		if !result.Passed {
 			return
@@ -376,32 +376,4 @@ func FuzzCheck(f *testing.F) {
 			return ok && strings.Contains(proposal.Value, "milk")
 		}))
 	})
-}
-
-func TestAnswerFromAnOldLinkIsCheckedWithTheDefaultsOfTheExercise(t *testing.T) {
-	text := func(options, steps, goal string) string {
-		return "protocol multi-paxos " + options + `
-servers S1 S2 S3
-schedule by-hand
-S1 leads
-deliver prepare S1 -> S2
-disk S2 corrupts promised
-` + steps + "expect " + goal + "\n"
-	}
-	check := func(taskOptions, answerOptions, goal string) Result {
-		return checkAnswer(t, text(taskOptions, "", goal),
-			text(answerOptions, "crash S3\ncrash S2\nrestart S2\n", goal))
-	}
-	const old, spelledOut = "defaults=0.12", "rules=0 damage=stop repair=memory"
-
-	require.True(t, check("", old, "S3 is down").Passed)
-	require.True(t, check(old, "", "S3 is down").Passed)
-	require.False(t, check("", spelledOut, "S3 is down").Passed)
-
-	// Only with the old defaults does the damaged server stay down.
-	require.True(t, check(old, old, "S2 is down").Passed)
-	require.True(t, check(spelledOut, old, "S2 is down").Passed)
-	result := check("", old, "S2 is down")
-	require.False(t, result.Passed)
-	require.Contains(t, result.Reason, "add `defaults=0.12`")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/native/internal/exercise"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -35,6 +36,7 @@ type answerReport struct {
 	Result string          `json:"result"`
 	Passed bool            `json:"passed"`
 	Reason string          `json:"reason,omitempty"`
+	Note   string          `json:"note,omitempty"`
 	Line   int             `json:"line,omitempty"`
 	Steps  *int            `json:"steps"` // nil if the answer was not run
 	Goals  []exercise.Goal `json:"goals"` // empty if the answer was not run
@@ -53,11 +55,11 @@ func runArgs(c *cobra.Command, args []string) error {
 
 // checkAnswers checks each answer against the exercise that --task names, and prints the results.
 func (f *runFlags) checkAnswers(w io.Writer, answers []string) error {
-	file, err := loadAndParseScenario(f.task)
+	file, source, err := loadTaskInput(f.task)
 	if err != nil {
 		return err
 	}
-	task, err := exercise.New(file)
+	task, err := exercise.New(file, source)
 	if err != nil {
 		return cli.BadInputf("%s is not an exercise: %w", file.Name, err)
 	}
@@ -88,19 +90,33 @@ func (f *runFlags) checkAnswers(w io.Writer, answers []string) error {
 	return nil
 }
 
+// loadTaskInput reads an exercise or an answer.
+func loadTaskInput(arg string) (*scenario.File, exercise.Source, error) {
+	s, err := loadScenarioInput(arg)
+	if err != nil {
+		return nil, exercise.FromFile, cli.BadInput(err)
+	}
+	file, err := s.parse()
+	if s.link != "" {
+		return file, exercise.FromLink, err
+	}
+	return file, exercise.FromFile, err
+}
+
 func checkAnswer(task *exercise.Exercise, arg string) answerReport {
 	report := answerReport{File: arg, Goals: []exercise.Goal{}}
-	file, err := loadAndParseScenario(arg)
+	file, source, err := loadTaskInput(arg)
 	if err != nil {
 		report.Result = answerUnreadable
 		report.Reason = err.Error()
 		return report
 	}
 
-	result := task.Check(file)
+	result := task.Check(file, source)
 	report.Result = answerFailed
 	report.Passed = result.Passed
 	report.Reason = result.Reason
+	report.Note = result.Note
 	report.Line = result.Line
 	// An answer that breaks a rule is not run, so it has no results.
 	if len(result.Goals) > 0 {
@@ -131,6 +147,9 @@ func (r *answerReport) text(number int) string {
 		line = name + ": passed in 1 step"
 	default:
 		line = fmt.Sprintf("%s: passed in %d steps", name, *r.Steps)
+	}
+	if r.Note != "" {
+		line += " (" + r.Note + ")"
 	}
 
 	// A student chooses the file's name and text, which must not add a line or move the cursor.

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -95,5 +96,64 @@ func TestExitCodeOfATaskIsThatOfItsWorstAnswer(t *testing.T) {
 	} {
 		_, code := runTask(t, strings.Fields(args)...)
 		require.Equal(t, want, code, args)
+	}
+}
+
+func TestSavedAnswerKeepsTheDefaultsOfItsRelease(t *testing.T) {
+	const (
+		damage  = "S1 leads\ndeliver prepare S1 -> S2\ndisk S2 corrupts promised\n"
+		restart = "crash S2\nrestart S2\n"
+		// Only with the old defaults does the damaged server stay down.
+		down = "expect S2 is down\n"
+		up   = "expect not S2 is down\n"
+		both = "expect S3 is down\n"
+	)
+	text := func(options, body string) string {
+		return "protocol multi-paxos" + options + "\nservers S1 S2 S3\nschedule by-hand\n" + damage + body
+	}
+	file := func(options, body string) string {
+		path := filepath.Join(t.TempDir(), "scenario.synod")
+		testenv.WriteFile(t, path, []byte(text(options, body)))
+		return path
+	}
+	newLink := func(options, body string) string { return link.Encode(text(options, body)) }
+	oldLink := func(body string) string { return strings.Replace(newLink("", body), "#s=2.", "#s=1.", 1) }
+	const (
+		ownOld  = `\(checked with the answer's .defaults=0.12`
+		ownNew  = `\(checked with the newest defaults`
+		taskOld = `\(checked with the exercise's .defaults=0.12`
+		refused = `FAILED: .*changes the exercise's settings$`
+	)
+
+	for name, c := range map[string]struct{ task, answer, want string }{
+		"correct old answer": {file("", down), oldLink(restart), "passed in 2 steps " + ownOld},
+		"wrong old answer": {
+			file("", both+up), oldLink(restart + "crash S3\n"), "FAILED: .expect not.*" + ownOld,
+		},
+		"wrong new answer": {file("", down), newLink("", restart), "FAILED: .expect S2[^(]*$"},
+		"both old":         {oldLink(down), oldLink(restart), "passed in 2 steps$"},
+		"goal met at once today": {
+			file("", restart+up), oldLink(restart), "FAILED: it has no steps.*" + ownOld,
+		},
+		"new answer to that task": {
+			file("", restart+up), newLink("", restart), "FAILED: the task is not an exercise",
+		},
+		"old task, correct new answer": {
+			oldLink(both + up), newLink("", restart+"crash S3\n"), "passed in 3 steps " + ownNew,
+		},
+		"old task, wrong new answer": {oldLink(down), newLink("", restart), "FAILED: .expect S2.*" + ownNew},
+		"old task, file":             {oldLink(down), file("", restart), "passed in 2 steps " + taskOld},
+		"task chooses the newest":    {file(" defaults=newest", down), oldLink(restart), refused},
+		"task chooses the old":       {file(" defaults=0.12", both), newLink("", "crash S3\n"), refused},
+		"another option":             {file("", down), newLink(" defaults=0.12 window=2", restart), refused},
+		"old values": {
+			file("", down), newLink(" rules=0 damage=stop repair=memory", restart), refused,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lines, _ := runTask(t, c.task, c.answer)
+			require.Len(t, lines, 1)
+			require.Regexp(t, c.want, lines[0])
+		})
 	}
 }

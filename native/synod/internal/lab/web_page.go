@@ -99,7 +99,7 @@ func unmetExpectations(file *scenario.File, r *scenario.Run) (sentences []string
 		return nil
 	}
 	opening := "This expectation is not met: "
-	if _, err := exercise.New(file); err == nil {
+	if _, err := exercise.New(file, exercise.FromFile); err == nil {
 		opening = "This goal of the exercise is not met yet: "
 	}
 
