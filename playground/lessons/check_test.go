@@ -3,6 +3,7 @@ package lessons
 import (
 	"encoding/json"
 	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/diagram"
+	"github.com/synodlab/synod/core/scenario/link"
 )
 
 // checkReport is the result of AppendJSON.
@@ -150,19 +152,29 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 	}
 }
 
-func TestStoredLessonWithAWrappedOrQuotedLineStillOpens(t *testing.T) {
-	lesson := func(steps string) string {
-		return "## A page\n\nDo: Crash A1.\n\n```run\nprotocol paxos\nproposers P1 P2\n" +
-			"acceptors A1..A3\nP1 proposes red\n" + steps + "\n```\n\n```move\ncrash A1\n```\n"
+func TestStoredLessonWithAWrappedOrQuotedScenarioStillOpens(t *testing.T) {
+	const whole = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red\n" +
+		"when chosen red P2 proposes blue with 11"
+	lesson := func(block string) string {
+		return "## A page\n\nDo: Crash A1.\n\n```run\n" + block + "\n```\n\n```move\ncrash A1\n```\n"
 	}
-	want, err := Parse(lesson("when chosen red P2 proposes blue with 11"))
+	want, err := Parse(lesson(whole))
 	require.NoError(t, err)
-	for _, steps := range []string{
-		"when chosen red P2\nproposes blue with 11",
-		"> when chosen red P2\n> proposes blue with 11",
+
+	wrapped := strings.Replace(whole, "P2 proposes", "P2\nproposes", 1)
+	quoted := "> " + strings.ReplaceAll(wrapped, "\n", "\n> ")
+	comments := regexp.MustCompile(`(?m)^(#.*)?\n`)
+	for _, block := range []string{
+		wrapped,
+		quoted,
+		"Ann wrote:\n" + quoted + "\n\ncrash A2",
+		"~~~\n" + whole + "\n~~~",
 	} {
-		got, err := Parse(lesson(steps))
+		text, err := link.Decode(strings.Replace(link.Encode(lesson(block)), "#s=2.", "#s=1.", 1))
 		require.NoError(t, err)
-		require.Equal(t, want.Pages[0].Run, got.Pages[0].Run)
+		got, err := Parse(text)
+		require.NoError(t, err)
+		require.Equal(t, comments.ReplaceAllString(want.Pages[0].Run, ""),
+			comments.ReplaceAllString(got.Pages[0].Run, ""))
 	}
 }

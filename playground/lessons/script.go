@@ -88,7 +88,7 @@ func isOpenHereLine(l sourceLine) bool {
 // assembleScenario appends a block to the start of a scenario. It also returns the canonical text
 // of the result, which is empty if the block has errors.
 func (pl *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioScript, string) {
-	s := slices.Concat(start, block.withoutQuoting())
+	s := slices.Concat(start, block)
 	for _, l := range block {
 		switch word, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " "); word {
 		case "title", "about", "synod":
@@ -111,21 +111,8 @@ func (pl *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioS
 	return s, scenario.Format(f)
 }
 
-// withoutQuoting removes the `>` quoting from the lines of a block. The link to a lesson holds its
-// Markdown as it was written, and releases up to 0.12 accepted quoted and wrapped lines in it.
-func (s scenarioScript) withoutQuoting() scenarioScript {
-	s = slices.Clone(s)
-	for i, l := range s {
-		// A wrapped line may begin with `>=`.
-		if rest := strings.TrimSpace(l.text); strings.HasPrefix(rest, ">") &&
-			!strings.HasPrefix(rest, ">=") {
-			s[i].text = strings.TrimLeft(rest, "> \t")
-		}
-	}
-	return s
-}
-
-// withWrappedLinesJoined appends each line that err reports as wrapped to the line above it.
+// withWrappedLinesJoined appends each line that err reports as wrapped to the line above it. The
+// link to a lesson holds its Markdown as it was written, and releases up to 0.12 accepted such lines.
 func (s scenarioScript) withWrappedLinesJoined(err error) scenarioScript {
 	s = slices.Clone(s)
 	for _, e := range slices.Backward(asScenarioErrors(err)) {

@@ -10,21 +10,24 @@ import (
 
 var (
 	linePattern = regexp.MustCompile(`[^\r\n]+`)
-	// protocolLinePattern matches a `protocol` or `control` line, and captures the protocol's name.
-	// An option, a variable, a comment or nothing must follow, so that the prose of a lesson does
-	// not match. It accepts typographic spaces, and the quoting that a lesson may have.
+	// protocolLinePattern matches a `protocol` or `control` line, and captures the protocol's name
+	// and any comma after it. An option, a variable, a comment or nothing must follow, so that the
+	// prose of a lesson does not match. It accepts typographic spaces, and quoting.
 	protocolLinePattern = regexp.MustCompile(
-		`(?i)^[>\s\p{Zs}\p{Cf}]*(?:protocol|control)[,\s\p{Zs}\p{Cf}]+([\w$][^\s\p{Zs}#.]*)` +
-			`(?:[\s\p{Zs}]*(?:$|#)|[\s\p{Zs}]+(?:\$|[^\s\p{Zs}]+=))`)
+		`(?i)^[>\s\p{Zs}\p{Cf}]*(?:protocol|control)[,\s\p{Zs}\p{Cf}]+([\w$][^\s\p{Zs}#.,]*)` +
+			`(?:([\s\p{Zs}]*,[\s\p{Zs}]*)(?:$|[#$]|[^\s\p{Zs}]+=)|` +
+			`[\s\p{Zs}]*(?:$|#)|[\s\p{Zs}]+(?:\$|[^\s\p{Zs}]+=))`)
 )
 
 // changedProtocol is the start of the name multi-paxos. A word processor may replace the hyphen.
 const changedProtocol = "multi"
 
 // migrate converts a text of version 1 to version 2, so that it keeps its runs. Up to release 0.12,
-// multi-paxos had other defaults, which the option defaults=0.12 selects. The text is a scenario, a
-// lesson or a trace, and need not be valid. Its lines keep their numbers.
+// multi-paxos had other defaults, which the option defaults=0.12 selects, and a lesson could quote
+// its scenarios. The text is a scenario, a lesson or a trace, and need not be valid. Its lines keep
+// their numbers.
 func migrate(text string) string {
+	text = unwrapLessonBlocks(text)
 	if !strings.Contains(text, changedProtocol) {
 		return text
 	}
@@ -42,11 +45,16 @@ func migrateLine(line string) string {
 	if !strings.HasPrefix(name, changedProtocol) && !strings.Contains(name, "$") {
 		return line
 	}
-	return line[:end] + " defaults=0.12" + line[end:]
+	rest := line[end:]
+	// A comma after the new option would continue its list of values.
+	if afterComma := match[5]; afterComma >= 0 {
+		rest = " " + line[afterComma:]
+	}
+	return line[:end] + " defaults=0.12" + rest
 }
 
 // versionOf returns the lowest version in which a text has today's meaning. Earlier releases can
-// therefore open a link unless it uses multi-paxos.
+// therefore open a link unless it uses multi-paxos or quotes a scenario.
 func versionOf(text string) string {
 	if migrate(text) == text {
 		return "1"

@@ -4,6 +4,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { App } from "../app";
+import { withWrappedLinesJoined } from "../engine/pasted-text";
 import type { MyRuns } from "../state/my-runs";
 import { MAX_RUNS, type SavedRun } from "../state/saved-runs";
 import { download } from "../ui/download";
@@ -76,7 +77,9 @@ function open(app: MyRunsApp, run: SavedRun): void {
   if (run.problem) return download(run.text, "unreadable run");
   if (overlaid()) app.openDrawer(false);
   app.store.set({ editing: false });
-  app.openText(run.text);
+  void withWrappedLinesJoined(run.text, (text) => app.session.core.parse(text))
+    .catch(() => run.text) // opening the text reports a core that has failed
+    .then((text) => app.openText(text));
 }
 
 function startRenaming(app: MyRunsApp, key: string): void {

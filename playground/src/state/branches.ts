@@ -124,7 +124,9 @@ function read(storage: Pick<Storage, "getItem"> | undefined): Branch[][] {
 }
 
 function fromVersion1(b: Branch): Branch {
-  return { ...b, text: migrated(b.text, 1), canonical: migrated(b.canonical, 1) };
+  const canonical = migrated(b.canonical, 1);
+  // The text as it was typed may be quoted or wrapped, which release 0.12 accepted.
+  return { ...b, text: canonical || migrated(b.text, 1), canonical };
 }
 
 /** Validates a stored tree, which another version of the page may have written. */

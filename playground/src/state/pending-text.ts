@@ -3,7 +3,7 @@
 // where the reloaded page finds it.
 
 import type { Link } from "../engine/link";
-import { migrated, NEWEST_VERSION } from "../engine/text-version";
+import { migratedAsTyped, NEWEST_VERSION } from "../engine/text-version";
 
 const KEY = "synod.unwritten";
 
@@ -32,7 +32,7 @@ export function takeUnwritten(fragment: string): Link | undefined {
     const [came] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
     const meant = came?.type === "reload" && outdated === fragment;
     if (!meant || typeof link?.text !== "string") return undefined;
-    return { ...link, text: migrated(link.text, version) };
+    return { ...link, text: migratedAsTyped(link.text, version) };
   } catch {
     return undefined;
   }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
 import { fragmentIn } from "../../src/editor/file-drop";
 import { decode, encode, isCanonical, withChecksum } from "../../src/engine/link";
+import { withWrappedLinesJoined } from "../../src/engine/pasted-text";
 import { RecentRuns, root } from "../../src/state/branches";
 import { Drafts } from "../../src/state/drafts";
 import { SavedRuns } from "../../src/state/saved-runs";
@@ -62,4 +63,38 @@ test("the branches that release 0.12 left in a tab are migrated once", () => {
   const storage = memory({ "synod.branches": JSON.stringify([root(OLD, 0).branches]) });
   new RecentRuns(storage).save([]);
   assert.equal(new RecentRuns(storage).exchange([], MIGRATED).branches.length, 1);
+});
+
+test("a quoted saved run of version 1 is unquoted once, and a new one is not", () => {
+  const text = "Ann wrote:\n> ```\n> protocol paxos\n> ```\n";
+  const stored = JSON.stringify({ version: 1, text, name: "", changed: 1 });
+  const storage = memory({ "synod.run.1-2": stored });
+  const saved = new SavedRuns(() => storage);
+  saved.save(text, undefined, 2);
+  assert.deepEqual(
+    saved.list().map((run) => run.text),
+    [text, "# Ann wrote:\n#  ```\n protocol paxos\n#  ```\n"],
+  );
+});
+
+test("the wrapped lines of a saved run are joined unless it has other errors", async () => {
+  const text = "protocol paxos\nservers S1\nS1\nproposes red\n";
+  const problem = "this line looks wrapped, because it continues the one above";
+  assert.ok(
+    readFileSync("../core/scenario/internal/syntax/wrapped.go", "utf8").includes(problem),
+  );
+  const wrapped = { line: 4, col: 1, text: problem };
+  const joined = (...errors: (typeof wrapped)[]) =>
+    withWrappedLinesJoined(text, () => Promise.resolve({ errors }));
+  assert.equal(await joined(wrapped), "protocol paxos\nservers S1\nS1 proposes red\n");
+  assert.equal(await joined(wrapped, { line: 2, col: 1, text: "unknown node" }), text);
+});
+
+test("a quoted branch of release 0.12 becomes the text that it ran", () => {
+  const branch = {
+    ...root("> protocol multi-paxos\n> servers S1\n", 0).branches[0],
+    canonical: OLD,
+  };
+  const storage = memory({ "synod.branches": JSON.stringify([[branch]]) });
+  assert.equal(new RecentRuns(storage).exchange([], MIGRATED).branches[0]?.text, MIGRATED);
 });
