@@ -218,7 +218,10 @@ export class Code {
       const parcel = wrap(result, "result");
       // It is too late to refuse the call, and a caller can read both encodings.
       if (parcel.lost && parcel.exact) return success(result);
-      return JSON.stringify({ result: unwrapJson(parcel, (p) => this.warn(p)) });
+      // Only JSON can carry an instance of a class. An error would make the caller repeat a
+      // command that has taken effect, so a loss is only a warning.
+      const json = unwrapJson({ ...parcel, lost: undefined }, (p) => this.warn(p));
+      return JSON.stringify({ result: json });
     } catch (error) {
       return failure(new TypeError(`${method} succeeded, but ${reason(error)}`));
     }

@@ -43,11 +43,13 @@ export function unwrapExact({ exact, problem }: Parcel): unknown {
 
 export function unwrapJson(parcel: Parcel, warn: (problem: string) => void): unknown {
   if (parcel.exactOnly) throw new TypeError(`${parcel.problem}; give the class a version`);
-  if (parcel.lost)
+  if (parcel.lost) {
+    // A version helps only if the exact encoding accepts the value.
+    const orVersion = parcel.exact ? ", or give the class a `static version`" : "";
     throw new TypeError(
-      `JSON would drop the contents of ${parcel.lost}; use plain values, or give the class a ` +
-        "`static version`",
+      `JSON would drop the contents of ${parcel.lost}; use plain values${orVersion}`,
     );
+  }
   if (parcel.problem) warn(parcel.problem);
   return parcel.json && JSON.parse(parcel.json);
 }

@@ -195,9 +195,14 @@ scenario("without a version, a call is refused if JSON would drop data", V0, asy
     tags = new Set([1]);
   })();
   const refusal = /^TypeError: JSON would drop the contents of \w+\.value.*`static version`/;
-  for (const value of [new Set([1]), [new Map([[1, 2]])], new ArrayBuffer(1), /a/, NaN, seat]) {
+  for (const value of [new Set([1]), [new Map([[1, 2]])], new ArrayBuffer(1), NaN]) {
     await assert.rejects(rig.group.propose(add(value)), refusal);
     await assert.rejects(rig.group.read({ value }), refusal);
+  }
+  // A version would not help with these.
+  for (const value of [/a/, seat]) {
+    await assert.rejects(rig.group.propose(add(value)), /would drop.*use plain values$/);
+    await assert.rejects(rig.group.read({ value }), /would drop.*use plain values$/);
   }
   await assert.rejects(rig.group.propose(add(1n)), /^TypeError: command.value is a BigInt/);
   await rig.expect([]);
@@ -223,6 +228,28 @@ class ReturnsSet extends V0 {
 scenario("without a version, a result keeps its contents", ReturnsSet, async (rig) => {
   assert.deepEqual(await rig.group.propose(add("a")), new Set(["a"]));
 });
+
+class Stats {
+  count = 1;
+  average = NaN;
+  tags = new Set([1]);
+}
+
+class ReturnsInstance extends V0 {
+  override apply() {
+    return { stats: new Stats() };
+  }
+}
+
+scenario(
+  "without a version, a result that only JSON can carry is a warning",
+  ReturnsInstance,
+  async (rig, p) => {
+    const stats = { count: 1, average: null, tags: {} };
+    assert.deepEqual(await rig.group.propose(add("a")), { stats });
+    assert.match(p.logs.join(), /result.stats is an instance of Stats/);
+  },
+);
 
 for (const [value, path] of [
   [Infinity, ""],
