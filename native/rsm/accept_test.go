@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // These tests follow "When results differ" in operations.md.
@@ -191,4 +193,62 @@ func TestAcceptingAStateNeverDiscardsALaterCommand(t *testing.T) {
 	for node := 1; node <= 3; node++ {
 		require.Equal(t, "71", r.do(node, "0"))
 	}
+}
+
+// A pickyWallet has a Restore that can fail.
+type pickyWallet struct {
+	renamedWallet
+	calls   int
+	restore func(w *pickyWallet) error // it runs after the right Restore
+}
+
+func (w *pickyWallet) Restore(r io.Reader) error {
+	w.calls++
+	return errors.Join(w.renamedWallet.Restore(r), w.restore(w))
+}
+
+func TestStateThatCannotBeRestoredIsNotAccepted(t *testing.T) {
+	t.Parallel()
+	for name, restore := range map[string]func(*pickyWallet) error{
+		"error": func(*pickyWallet) error { return errors.New("secret") },
+		"panic": func(*pickyWallet) error { panic("secret") },
+		"loss": func(w *pickyWallet) error {
+			w.balance = 0
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newMemCluster(t, 1)
+			open := func() {
+				r.mustOpen(1, &pickyWallet{renamedWallet{property: "secret"}, 0, restore})
+			}
+			open()
+			r.do(1, "70")
+			for range 2 { // a retry must not accept the damaged state
+				err := r.groups[1].AcceptState(t.Context())
+				require.ErrorIs(t, err, ErrInvalid)
+				require.NotContains(t, err.Error(), "secret")
+			}
+			r.requireRefusal(base.ErrRestoreLostData, 1)
+			r.stop(1)
+			open()
+			require.Equal(t, "70", r.do(1, "0"))
+		})
+	}
+}
+
+func TestAcceptStateFailsIfTheNodeStillRefuses(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, &pickyWallet{renamedWallet{property: "a"}, 0, func(w *pickyWallet) error {
+		if w.calls > 1 {
+			return errors.New("only the trial succeeds")
+		}
+		return nil
+	}})
+	r.do(1, "70")
+	require.ErrorIs(t, r.groups[1].AcceptState(t.Context()), base.ErrRestoreLostData)
+	r.stop(1)
+	r.mustOpen(1, &renamedWallet{property: "a"})
+	require.Equal(t, "70", r.do(1, "0"))
 }

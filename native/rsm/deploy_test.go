@@ -13,7 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/snapshot"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -113,6 +115,78 @@ func TestAddedPropertyIsNoDifference(t *testing.T) {
 		require.Equal(t, "70", r.do(1, "0"))
 		require.Empty(t, r.healthMessages(1))
 	})
+}
+
+func TestRollbackOfAnAddedPropertyNeedsOneAcceptState(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, &renamedWallet{property: "a", extra: map[string]int{"new": 5}})
+	r.do(1, "70")
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+	r.stop(1)
+
+	r.mustOpen(1, &renamedWallet{property: "a"})
+	r.requireRefusal(base.ErrRestoreLostData, 1)
+	require.NoError(t, r.groups[1].AcceptState(t.Context()))
+	require.Equal(t, "70", r.do(1, "0"))
+	r.stop(1)
+	r.mustOpen(1, &renamedWallet{property: "a"})
+	require.Equal(t, "70", r.do(1, "0"))
+}
+
+// A countingWallet saves the number of its commands, which Restore resets on purpose.
+type countingWallet struct{ renamedWallet }
+
+func (w *countingWallet) Apply(slot uint64, command []byte) []byte {
+	w.extra = map[string]int{"commands": w.extra["commands"] + 1}
+	return w.renamedWallet.Apply(slot, command)
+}
+
+// clearMustRoundTrip makes the snapshots of a stopped node look like those of release 0.12.
+func (r memCluster) clearMustRoundTrip(node int) {
+	files := disk.SnapshotsIn(r.disks[node].Mount())
+	numbers, err := files.List()
+	require.NoError(r.t, err)
+	for _, number := range numbers {
+		in, err := files.Open(number)
+		require.NoError(r.t, err)
+		var data []byte
+		state, err := snapshot.Read(in, func(rest io.Reader) (image base.Image, err error) {
+			data, err = io.ReadAll(rest)
+			return image, err
+		})
+		require.NoError(r.t, errors.Join(err, in.Close()))
+
+		state.Record.Ballot = 0
+		state.Frozen = bytes.NewReader(data)
+		out, err := files.Create(number)
+		require.NoError(r.t, err)
+		require.NoError(r.t, state.Encode(out, nil))
+		require.NoError(r.t, out.Commit())
+	}
+}
+
+func TestResetValueIsOnlyReportedAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.mustOpen(1, &countingWallet{renamedWallet{property: "a"}})
+	r.do(1, "70")
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+	r.stop(1)
+	r.clearMustRoundTrip(1)
+
+	for range 3 {
+		r.mustOpen(1, &countingWallet{renamedWallet{property: "a"}})
+		require.Equal(t, "70", r.do(1, "0"))
+		r.awaitTrouble(1, "lacks data of the snapshot")
+		require.NoError(t, r.groups[1].Snapshot(t.Context()))
+		r.stop(1)
+	}
+
+	r.mustOpen(1, &renamedWallet{property: "a"})
+	require.NoError(t, r.groups[1].AcceptState(t.Context()))
+	r.eventually(func() bool { return r.healthMessages(1) == "" })
+	require.Equal(t, "70", r.do(1, "0"))
 }
 
 func TestOutvotedNodeWithoutVersionsStaysOutUntilItsCodeIsCorrected(t *testing.T) {

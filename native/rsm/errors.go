@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/plain"
 )
 
 // Every error of this package wraps one of these values, or the error of the caller's context.
@@ -57,7 +58,7 @@ func classifyError(err, otherwise error) error {
 	switch {
 	case errors.Is(err, base.ErrBehind):
 		return classifiedError{err, ErrBusy}
-	case errors.As(err, new(*base.MismatchError)):
+	case errors.As(err, new(*base.MismatchError)), errors.Is(err, plain.ErrNotRestorable):
 		return classifiedError{err, ErrInvalid}
 	case errors.As(err, new(*base.LevelError)), errors.As(err, new(*disk.VersionError)):
 		return classifiedError{err, ErrVersion}

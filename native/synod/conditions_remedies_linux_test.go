@@ -26,6 +26,7 @@ var remediesTestedElsewhere = map[health.Name]string{
 	health.ReplayRefused:       "../rsm/replay_test.go TestFaultyDeployToAMajority",
 	health.ReplayDiffers:       "../rsm/replay_test.go TestChangedReplayIsReportedUntilTheRollback",
 	health.RestoreLostData:     "../rsm/deploy_test.go TestRenamedPropertyIsRefusedUntilTheRollback",
+	health.RestoreIncomplete:   "../rsm/deploy_test.go TestResetValueIsOnlyReportedAfterAnUpgrade",
 	health.MachineStuck:        "../rsm/blocking_test.go TestApplyStuckOnAllNodes",
 	health.SnapshotFailed:      "../rsm/view_test.go TestFailedSnapshotIsReportedUntilOneSucceeds",
 	health.ResultsDiffer:       "../rsm/divergence_test.go TestRollbackOfAFaultyDeploy",

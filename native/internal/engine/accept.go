@@ -41,3 +41,6 @@ func (n *Node) AwaitPeersThatAcceptStates(ctx context.Context) error {
 		}
 	}
 }
+
+// LogRestoreLoss logs why the user's machine has failed to restore a snapshot.
+func (n *Node) LogRestoreLoss() { n.loop.hashChecker.LogRestoreLoss() }

@@ -253,7 +253,7 @@ func (q *Queue) FreezeWith(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
 	s.SetCluster(q.replica.Cluster())
-	if _, ok := q.machine.(base.UserMachine); ok {
+	if m, ok := q.machine.(base.UserMachine); ok && m.MustRoundTrip() {
 		s.SetMustRoundTrip()
 	}
 	q.readyTasks = append(q.readyTasks,

@@ -18,7 +18,9 @@ var (
 	ErrReplayChanged  error = unavailableError(
 		"this node serves no clients, because its results differ after a restart: " + rollBackOrAccept)
 	ErrRestoreLostData error = unavailableError(
-		"this node serves no clients, because its Restore has lost data of a snapshot: " + rollBackOrAccept)
+		"this node serves no clients, because its Restore has lost data of a snapshot: " +
+			"ask another node, and deploy code that restores that data, such as the code that wrote it. " +
+			"If the loss is intended, as after a removal or a rollback, leave the value out of Snapshot, and call Group.AcceptState")
 	ErrRemoved error = unavailableError(
 		"this node was removed from the cluster and serves no clients: shut it down, or run `synod member add` against another node to let it rejoin")
 	ErrRival error = unavailableError(

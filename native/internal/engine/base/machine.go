@@ -100,7 +100,8 @@ type Image struct {
 	// WriterLevel is the highest level that the writer's code supported, or 0 if that is unknown.
 	WriterLevel uint16
 	// MustRoundTrip reports that a node refuses to serve if restoring this snapshot loses data. It
-	// is false up to release 0.12, so that an upgrade of Synod alone stops no node.
+	// is false up to release 0.12, whose programs may reset a value on purpose. It stays false in
+	// their later snapshots until Restore has passed the check, so that an upgrade stops no node.
 	MustRoundTrip bool
 	// Checkpoint reports that the snapshot lacks the data of a DiskMachine, which must itself hold
 	// the slots up to DataSlot.

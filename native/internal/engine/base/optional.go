@@ -74,6 +74,8 @@ type UserMachine interface {
 	// RestoreLoss returns the loss that the last Restore is known to have caused, or nil. Any
 	// goroutine may call it.
 	RestoreLoss() *RestoreLoss
+	// MustRoundTrip returns Image.MustRoundTrip for the next snapshot. Any goroutine may call it.
+	MustRoundTrip() bool
 }
 
 // A RestoreLoss describes data of a snapshot that a user's machine lacks after restoring it.

@@ -49,16 +49,15 @@ func (hc *HashChecker) restoreLostData() bool {
 	return loss != nil && loss.Refuses
 }
 
-// logRestoreLoss logs the details, which may quote the state and so belong in no error.
-func (hc *HashChecker) logRestoreLoss() {
+// LogRestoreLoss logs the details, which may quote the state and so belong in no error. Any
+// goroutine may call it.
+func (hc *HashChecker) LogRestoreLoss() {
 	switch loss := hc.restoreLoss(); {
 	case loss == nil:
 	case loss.Refuses:
 		hc.cfg.Logger.Error(health.RestoreLostData.New().String(), "detail", loss.Detail)
 	default:
-		hc.cfg.Logger.Warn(
-			"Restore has lost data of a snapshot of an earlier release: correct the machine, because such a loss from a newer snapshot takes the node out of service",
-			"detail", loss.Detail)
+		hc.cfg.Logger.Warn(health.RestoreIncomplete.New().String(), "detail", loss.Detail)
 	}
 }
 
@@ -68,6 +67,8 @@ func (hc *HashChecker) suspicionCondition() health.Condition {
 		return health.RestoreLostData.New()
 	case hc.Replay.differs.Load():
 		return hc.Replay.condition()
+	case hc.restoreLoss() != nil:
+		return health.RestoreIncomplete.New()
 	}
 	return health.Condition{}
 }
@@ -123,7 +124,7 @@ func (hc *HashChecker) Accepted(slot paxos.Slot) {
 	hc.outvotedPeers = 0
 	hc.Results.forgetUpTo(slot)
 	hc.Replay.forgetUpTo(slot)
-	hc.logRestoreLoss()
+	hc.LogRestoreLoss()
 
 	// A replay also passes the states that were accepted before the verdict.
 	switch v := &hc.verdict; {

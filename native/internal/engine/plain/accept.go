@@ -45,6 +45,11 @@ var errAcceptInterrupted = fmt.Errorf(
 	"%w: another request changed the state while it was being accepted: stop all writes, and try again",
 	base.ErrBusy)
 
+// ErrNotRestorable reports that the user's machine has failed to restore the state to accept.
+var ErrNotRestorable = errors.New(
+	"this node's Restore rejects the state of AcceptState, or loses a value of it: " +
+		"see the log, correct Restore or Snapshot, and restart this node, which serves no clients until then")
+
 // Accept implements rsm.Group.AcceptState. maxBytes is the cluster's size limit for an entry.
 func (m *Machine) Accept(ctx context.Context, n *engine.Node, maxBytes int) error {
 	if err := n.AwaitPeersThatAcceptStates(ctx); err != nil {
@@ -61,6 +66,10 @@ func (m *Machine) Accept(ctx context.Context, n *engine.Node, maxBytes int) erro
 	err = Guard(func() {
 		m.ownTransfer = paxos.Slot(le.Uint64(id))
 		_, viewErr = m.userView().WriteTo(snapshot)
+		if viewErr == nil && !snapshot.overflowed && !m.tryRestore(snapshot.data) {
+			n.LogRestoreLoss()
+			viewErr = ErrNotRestorable
+		}
 	}, func(read func()) error { return n.ReadStale(ctx, read) })
 	if snapshot.overflowed {
 		return fmt.Errorf("%w: a state of more than %d bytes cannot be accepted: "+
@@ -83,7 +92,47 @@ func (m *Machine) Accept(ctx context.Context, n *engine.Node, maxBytes int) erro
 			return err
 		}
 	}
-	return send(entryAcceptState, nil)
+	if err := send(entryAcceptState, nil); err != nil {
+		return err
+	}
+	if err := n.CheckState(); err != nil {
+		return fmt.Errorf("the state was accepted, but %w", err)
+	}
+	return nil
+}
+
+// tryRestore reports whether the machine can restore its own snapshot, which every node will have
+// to do at every start once it is in the log. A failure may have damaged the machine, so the node
+// then refuses until a restart has rebuilt its state.
+func (m *Machine) tryRestore(snapshot []byte) (ok bool) {
+	// A failure would destroy the only copy of a database, which this node never has to restore.
+	if m.diskMachine != nil {
+		return true
+	}
+
+	var err error
+	defer func() {
+		if !ok {
+			m.refuseAfterRestore(cmp.Or(err, fmt.Errorf("it panicked: %v", recover())))
+		}
+	}()
+	lost, err := m.restoreAndCheck(&errorTrackingReader{Reader: bytes.NewReader(snapshot)}, false)
+	if lost != "" {
+		err = errors.New(describeLoss(lost))
+	}
+	return err == nil
+}
+
+// refuseAfterRestore takes the machine out of service until the process restarts.
+func (m *Machine) refuseAfterRestore(cause error) {
+	err := fmt.Errorf("rsm: the machine could not restore the state of AcceptState: %w", cause)
+	m.loss.Store(&base.RestoreLoss{Detail: err.Error(), Refuses: true})
+	// The cause may quote the state, and later calls return fatalErr. A machine on disk stops its
+	// node instead, which has to say why.
+	m.fatalErr = ErrNotRestorable
+	if m.diskMachine != nil {
+		m.fatalErr = err
+	}
 }
 
 // userView returns a view of only the user's data.
@@ -143,7 +192,6 @@ func (m *Machine) restoreAccepted(slot paxos.Slot, state incomingState) {
 		return m.restoreAndCheck(&errorTrackingReader{Reader: bytes.NewReader(state.data)}, false)
 	})
 	if err != nil {
-		m.fatalErr = errors.Join(errors.New("rsm: the accepted state could not be restored"), err)
-		m.loss.Store(&base.RestoreLoss{Detail: m.fatalErr.Error(), Refuses: true})
+		m.refuseAfterRestore(err)
 	}
 }

@@ -64,3 +64,23 @@ func TestLossFromASnapshotOfAnEarlierReleaseIsOnlyReported(t *testing.T) {
 		require.Equal(t, mustRoundTrip, restored.RestoreLoss().Refuses)
 	}
 }
+
+func TestSnapshotsMustRoundTripOnlyOnceRestoreHasPassedTheCheck(t *testing.T) {
+	m := New(new(textMachine))
+	require.True(t, m.MustRoundTrip())
+	initial := snapshotOf(t, m)
+	applyAll(m, "\x00"+`{"a":1}`)
+	for name, c := range map[string]struct {
+		user     UserMachine
+		snapshot []byte
+		want     bool
+	}{
+		"no loss":       {new(textMachine), snapshotOf(t, m), true},
+		"loss":          {new(forgetfulMachine), snapshotOf(t, m), false},
+		"initial state": {new(forgetfulMachine), initial, false},
+	} {
+		restored := New(c.user)
+		require.NoError(t, restored.restoreSnapshot(1, new(base.Image), bytes.NewReader(c.snapshot)))
+		require.Equal(t, c.want, restored.MustRoundTrip(), name)
+	}
+}

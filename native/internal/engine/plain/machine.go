@@ -110,6 +110,7 @@ type Machine struct {
 	initialUpTo atomic.Uint64 // see InitialUpTo
 
 	loss        atomic.Pointer[base.RestoreLoss] // see RestoreLoss
+	unproven    atomic.Bool                      // the opposite of MustRoundTrip
 	rebuilt     bool                             // see base.Summary
 	ownTransfer paxos.Slot                       // the last transfer of this process's state
 }

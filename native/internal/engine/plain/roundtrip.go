@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"io"
 	"strconv"
@@ -39,6 +40,10 @@ func (m *Machine) restoreAndCheck(r *errorTrackingReader, isNew bool) (lost stri
 		return "", nil
 	}
 	return findLostValue(stored, restored, initial), nil
+}
+
+func describeLoss(place string) string {
+	return fmt.Sprintf("the value at %.200s is missing or has changed", place)
 }
 
 // peekJSON returns the rest of the input without consuming it, if that is a series of JSON values.
@@ -116,6 +121,9 @@ func findLostValue(stored, restored, initial []byte) (place string) {
 	_ = walkJSON(initial, func(place, _ string) { mayChange[place] = true }) // it may be nil
 
 	_ = walkJSON(stored, func(at, value string) { // peekJSON has checked it
+		if value == notASet {
+			return
+		}
 		if initial == nil || mayChange[at] {
 			value = ""
 		}
@@ -169,6 +177,9 @@ func walkValue(d *json.Decoder, place string, visit func(place, value string)) (
 	return false
 }
 
+// notASet is the value that marks the members of an object, if some of them are not objects.
+const notASet = "{"
+
 // walkMembers walks the rest of an object or an array.
 func walkMembers(d *json.Decoder, place string, isObject bool, visit func(place, value string)) {
 	members, objects := 0, 0
@@ -184,8 +195,13 @@ func walkMembers(d *json.Decoder, place string, isObject bool, visit func(place,
 	}
 	_, _ = d.Token() // the closing bracket
 
-	// A set has only empty values, so the presence of its members has to count.
-	if members > 0 && (!isObject || objects == members) && place != "$" {
+	switch {
+	case members == 0 || place == "$":
+	case !isObject || objects == members:
+		// A set has only empty values, so the presence of its members has to count.
 		visit(place+"[*]", "")
+	default:
+		// This object may have looked like a set before a property was added to it.
+		visit(place+"[*]", notASet)
 	}
 }

@@ -91,6 +91,9 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, image *base.Image, r io.Reade
 		return errors.New("it is a checkpoint of a DiskMachine, and this machine lacks its data")
 	}
 
+	if !image.MustRoundTrip {
+		m.unproven.Store(true)
+	}
 	unused := m.diskMachine == nil && m.appliedSlot == 0
 	s.omitsUserData = false
 	m.metadata = s
@@ -103,10 +106,14 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, image *base.Image, r io.Reade
 	// The user's Restore may never have met the initial state, which is often empty. Only newer
 	// code needs the call anyway, because it may have to set fields that the format lacks.
 	newerCode := m.maxVersion > s.featureLevel && m.maxVersion != image.WriterLevel
-	return m.replaceUserData(image.MustRoundTrip, func() (lost string, err error) {
+	return m.replaceUserData(m.MustRoundTrip(), func() (lost string, err error) {
 		checked := &errorTrackingReader{Reader: r}
 		if !unused || !m.beginsAs(checked, newerCode) {
 			lost, err = m.restoreAndCheck(checked, unused)
+			// Only a new machine gets the whole check.
+			if unused && lost == "" {
+				m.unproven.Store(false)
+			}
 		} else if s.applied.resultDigest == 0 {
 			m.initialUpTo.Store(uint64(slot))
 		}
@@ -116,6 +123,9 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, image *base.Image, r io.Reade
 
 // RestoreLoss implements base.UserMachine.
 func (m *Machine) RestoreLoss() *base.RestoreLoss { return m.loss.Load() }
+
+// MustRoundTrip implements base.UserMachine.
+func (m *Machine) MustRoundTrip() bool { return !m.unproven.Load() }
 
 // replaceUserData calls restore, which has the results of restoreAndCheck, between the steps that
 // a machine on disk needs to survive a crash. m.metadata must already describe the new data.
@@ -137,7 +147,7 @@ func (m *Machine) replaceUserData(mustRoundTrip bool, restore func() (string, er
 	var loss *base.RestoreLoss
 	if lost != "" {
 		loss = &base.RestoreLoss{
-			Detail:  fmt.Sprintf("the value at %.200s is missing or has changed", lost),
+			Detail:  describeLoss(lost),
 			Refuses: mustRoundTrip,
 		}
 	}
