@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,9 @@ import (
 func TestFlightFilesOfEarlierReleasesGetATimeline(t *testing.T) {
 	t.Parallel()
 	testenv.EachRelease(t, "0.10", func(t *testing.T, commit string) {
+		// From 0.12 on, a node records all health conditions.
+		lacksConditions := !slices.ContainsFunc(testenv.Releases(t, "0.12"),
+			func(r testenv.Release) bool { return r.Commit == commit })
 		c := releasedCluster(t, commit)
 		file := filepath.Join(t.TempDir(), "incident.jsonl")
 		for _, out := range []string{
@@ -23,7 +27,7 @@ func TestFlightFilesOfEarlierReleasesGetATimeline(t *testing.T) {
 			outputOf(t, "", "run", file),
 		} {
 			require.Regexp(t, `(?s)Timeline:.*cluster .*= leads.*What happened:`, out)
-			require.Contains(t, out, "did not record all health conditions")
+			require.Equal(t, lacksConditions, strings.Contains(out, "did not record all health conditions"))
 		}
 	})
 }
