@@ -403,6 +403,11 @@ export class Records {
   kind(i: number): Kind { return this.memory.getUint8(i * 72 + 63); }
   /** kind of the message plus 1, an index into Log.Kinds */
   type(i: number): number { return this.memory.getUint8(i * 72 + 64); }
+  /**
+   * WitnessDisk identifies the disk that a Configure record lists for its witness, as the number of
+   * wipes that came before that disk. Only the checker reads it, and a trace's JSON omits it.
+   */
+  witnessDisk(i: number): number { return this.memory.getUint32(i * 72 + 68, true); }
 }
 
 /**
