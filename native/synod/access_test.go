@@ -173,6 +173,9 @@ var accessRoutes = []struct {
 	{"wire.PeerPath", "UPGRADE /peer", peerPorts},
 	{"GET wire.PeerPath", "UPGRADE /peer", peerPorts},
 	{"GET backup.Path", "GET /backup", byPort{"rsm": "401 200 403"}},
+	{"POST /accept-state", "", byPort{"http": "403 405 405", "rsm": "401 200 403"}},
+	// The request names no group, so it is refused after the check of access.
+	{"POST forwardPath", "POST /command", byPort{"http": "403 405 405", "rsm": "401 409 403"}},
 	{"POST /", "POST /synod.Members/Ask", byPort{"http": "403 405 405", "rsm": "401 415 403"}},
 }
 

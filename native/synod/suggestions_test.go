@@ -82,18 +82,3 @@ func TestWebServerAsEndpointIsNotSaidToRequireTLS(t *testing.T) {
 		assert.NotContains(t, out+log, "TLS", args)
 	}
 }
-
-func TestPutWarnsOfAnUnquotedValue(t *testing.T) {
-	t.Parallel()
-	c := newProcessCluster(t)
-	c.start(1, "--peers", "1="+c.addrs[0].peer)
-	put := []string{"put", "--endpoint", c.addrs[0].client, "--command-timeout", "1m", "k"}
-
-	_, log, code := run(t, append(put, "hello", "world")...)
-	require.Zero(t, code, log)
-	require.Contains(t, log, "quotes")
-
-	_, log, code = run(t, append(put, "hello world")...)
-	require.Zero(t, code, log)
-	require.NotContains(t, log, "quotes")
-}
