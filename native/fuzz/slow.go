@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/scenario"
 )
 
 // maybeUseSlowHardware may make the simulated hardware slow relative to the election timeout:
@@ -23,6 +24,7 @@ func (pg *planGenerator) maybeUseSlowHardware() {
 	}
 	if own.oneIn(3) {
 		pg.diskSyncTime = Millis(own.between(1, 4*int(pg.electionTimeout)))
+		pg.diskSyncTime = min(pg.diskSyncTime, pg.slowestAffordableSync())
 		if pg.hasWitness {
 			// A witness sends a heartbeat only after a write to its storage, so a write must take
 			// less than an election timeout.
@@ -31,6 +33,25 @@ func (pg *planGenerator) maybeUseSlowHardware() {
 		pg.addHeaderLine("disk sync " + pg.diskSyncTime.String())
 		p.Rest += 10 * pg.diskSyncTime
 	}
+}
+
+// slowestAffordableSync returns the longest disk write with which the plan still ends within the
+// limit on events. Each command may need a write of its own, and heartbeats go on meanwhile.
+func (pg *planGenerator) slowestAffordableSync() Millis {
+	const heartbeatsPerTimeout = 10 // the most that a plan asks for
+	const eventsPerHeartbeat = 3    // its sending, its delivery, and that of a duplicate
+
+	commands := 1
+	for _, step := range pg.plan.Steps {
+		if strings.Contains(step.Text, " sends ") {
+			commands += strings.Count(step.Text, "(")
+		}
+	}
+	servers := pg.plan.serverCount()
+	links := max(1, servers*(servers-1))
+	eventsPerTimeout := links * heartbeatsPerTimeout * eventsPerHeartbeat
+	timeouts := scenario.MaxEvents / eventsPerTimeout
+	return max(1, pg.electionTimeout*Millis(timeouts)/Millis(commands))
 }
 
 // maxLargeCommands is the maximum number of large commands in a plan.
