@@ -26,7 +26,8 @@ func (o Options) AsSpecified() bool {
 	return true
 }
 
-// safePaxosRuleVariants lists the non-default option values that are as safe as the default.
+// safePaxosRuleVariants lists the non-default option values that are as safe as the default:
+// accept=equal, accept=above and answer=once. Each only makes an acceptor refuse more requests.
 var safePaxosRuleVariants = []string{"equal", "above", "once"}
 
 // Sound reports whether the options select only correct rules of Paxos, so that no order of events

@@ -25,7 +25,7 @@ type storeCodec struct{}
 
 var storeFormatDescriptor = base.Format{
 	Magic: "synodnd2",
-	// Releases 0.1 and 0.2 hash exactly this text for their handshakes, so it must not change.
+	// Peers compare a hash of exactly this text in their handshakes, so it must not change.
 	Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
 		storeLimits.Sessions, storeLimits.Window, storeLimits.ReplyBytes, storeLimits.Leases,
 		storeLimits.Bytes),

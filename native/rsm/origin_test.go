@@ -121,7 +121,7 @@ func TestLogBringsBackWhatALateFirstSnapshotHasDropped(t *testing.T) {
 	t.Parallel()
 	r, right := grownGroup(t, 1), wallet{balance: 100, version: 1}
 	r.stop(2)
-	// The founder replaces its first snapshot with a faulty one, as the upgrade to 0.6 did.
+	// The founder replaces its first snapshot with a faulty one.
 	r.replaceSnapshots(nil, 1, 2)
 	faulty := new(right)
 	faulty.view = func() io.WriterTo { return strings.NewReader(fmt.Sprint(faulty.balance / 10)) }

@@ -22,8 +22,8 @@ var (
 // changedProtocol is the start of the name multi-paxos. A word processor may replace the hyphen.
 const changedProtocol = "multi"
 
-// migrate converts a text of version 1 to version 2, so that it keeps its runs. Up to release 0.12,
-// multi-paxos had other defaults, which the option defaults=0.12 selects, and a lesson could quote
+// migrate converts a text of version 1 to version 2, so that it keeps its runs. In version 1,
+// multi-paxos has other defaults, which the option defaults=0.12 selects, and a lesson may quote
 // its scenarios. The text is a scenario, a lesson or a trace, and need not be valid. Its lines keep
 // their numbers.
 func migrate(text string) string {

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Up to release 0.12, a scenario could be quoted with `>` or fenced, and the lines around it were
-// ignored. A link to a scenario holds its canonical text, but a link to a lesson holds the Markdown
-// as it was written. The page has the same rules in src/engine/pasted-text.ts.
+// In a text of release 0.12 or earlier, a scenario may be quoted with `>` or fenced, and the lines
+// around it do not count. A link to a scenario holds its canonical text, but a link to a lesson
+// holds the Markdown as it was written. The page has the same rules in
+// src/engine/pasted-text.ts.
 
 var (
 	// quotingPattern matches a line's quoting. It excludes `>=`, with which a wrapped line may begin.

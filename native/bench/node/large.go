@@ -54,7 +54,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 
 	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.largeStoreKeys), rows)
 	ours := &all[contenderSynod]
-	// Release 0.4 needs about 450 and 350 MiB for a million keys.
+	// The goals allow a quarter more than 450 and 350 MiB for a million keys.
 	scale := max(float64(b.largeStoreKeys)/1e6, 1)
 	metricGoal{max: 560 * scale}.reportIfMissed("unreclaimable memory after filling (MiB)",
 		float64(ours.afterFill.Anonymous>>20))

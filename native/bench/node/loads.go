@@ -144,7 +144,7 @@ var (
 	}
 )
 
-// noWorseThan returns the thresholds that show a regression from release 0.4, given that release's
+// noWorseThan returns the thresholds that show a regression from a reference run, given its
 // rate and CPU time relative to etcd. The 99th percentile varies too much for such a threshold, so
 // it only has to be as good as etcd's.
 func noWorseThan(rate, cpu float64) synodToEtcdRatioGoals {

@@ -76,9 +76,9 @@
 //
 // # Goals
 //
-// The command prints MISSED for a figure that misses its goal. Most goals are the ratios of release
-// 0.4 with an allowance for noise, and loads.go, large.go, memory.go and quiet.go define them. On
-// other hardware, compare with -baseline instead.
+// The command prints MISSED for a figure that misses its goal. Most goals are the ratios of a
+// reference run with an allowance for noise, and loads.go, large.go, memory.go and quiet.go define
+// them. On other hardware, compare with -baseline instead.
 package main
 
 import (

@@ -40,7 +40,7 @@ func (r *quietRun) measureFiles(ctx context.Context) (metricSample, error) {
 		}
 	}
 
-	// The warm-up covers the checks of the new snapshots, and the window a cycle of release 0.6.
+	// The warm-up covers the checks of the new snapshots, and the window a whole pass.
 	pass := time.Duration(wanted/scrubBytesPerSecond) * time.Second
 	s, err := r.observe(ctx, quietWarmUp+pass, pass+time.Minute, 0)
 	files := directoryBytes(x.DataDir(0))

@@ -135,8 +135,8 @@ func keySerial(publicKey []byte) *big.Int {
 }
 
 // revokedKeyMark returns the number with which a list revokes all of its issuer's certificates for
-// a key, even those of which the CA has no record. It differs from keySerial, because
-// release 0.5 and other tools list a serial number to revoke only that certificate.
+// a key, even those of which the CA has no record. It differs from keySerial, because in the lists
+// of release 0.5 and of other tools, a serial number revokes only that certificate.
 func revokedKeyMark(publicKey []byte) *big.Int {
 	serial := keySerial(publicKey)
 	return serial.Add(serial, big.NewInt(1))

@@ -219,7 +219,7 @@ func certFilesIn(dir, prefix string) (paths []string, err error) {
 }
 
 // KnowsHistory reports whether the CA's record for the key of a certificate file goes back to the
-// first certificate. Releases up to 0.5 kept no record.
+// first certificate. The record lacks those that releases up to 0.5 have issued.
 func (a *Authority) KnowsHistory(path string) bool {
 	chain, err := Read(path)
 	if err != nil {

@@ -97,7 +97,7 @@ func TestClientsCanEmptyAFullDiskInAUserNamespace(t *testing.T) {
 	requireClientsCanEmpty(t, s)
 }
 
-// Releases up to 0.11 let a node that runs as root fill the reserve.
+// The data of release 0.11 or earlier may fill the reserve, if the node ran as root.
 func TestClientsCanEmptyANodeThatAlreadyUsesTheReserveOfRoot(t *testing.T) {
 	testenv.Soak(t)
 	const keys = 60

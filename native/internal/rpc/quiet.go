@@ -14,9 +14,9 @@ import (
 const settingEager http2.SettingID = 0xf5d0
 
 // StayQuietUntil makes the server send nothing on a new connection until ready is done, or the
-// client has sent a request or HAProxy's settings. gRPC libraries start no call before the server's
-// preface has come, so they use their other servers meanwhile, or wait. It must be called before
-// serving starts.
+// client has sent a request or HAProxy's settings. gRPC for Go, grpc-js and gRPC's C core start no
+// call before the server's preface has come, so they use their other servers meanwhile. Other
+// clients, such as nginx, send their requests at once. It must be called before serving starts.
 func (s *Server) StayQuietUntil(ready context.Context) { s.ready = ready }
 
 // beginQuiet makes a new connection quiet if the server is not ready. The caller must call release

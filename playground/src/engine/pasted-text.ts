@@ -1,5 +1,5 @@
-// Up to release 0.12, a scenario could be quoted with `>`, fenced or wrapped, and the lines around
-// it were ignored. Lessons and saved runs may hold such a text as it was written.
+// In a text of release 0.12 or earlier, a scenario may be quoted with `>`, fenced or wrapped, and
+// the lines around it do not count. Lessons and saved runs may hold such a text as it was written.
 // core/scenario/link/pasted.go has the same rules for lessons.
 
 import type { Parsed } from "./abi";

@@ -272,7 +272,7 @@ func TestLastReportOfAStoppedVoterIsNoVote(t *testing.T) {
 	require.Zero(t, k.Wrong())
 }
 
-// Release 0.7 keeps a match from before a difference.
+// A peer's match may date from before the difference.
 func TestPeersMatchIsNoVoteWhileThatVoterReportsItself(t *testing.T) {
 	k := checkerOfThree()
 	k.verdict.files = new(storage.SideFiles)

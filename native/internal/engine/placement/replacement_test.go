@@ -190,7 +190,7 @@ func TestNewDiskPredictsItsVote(t *testing.T) {
 	require.Empty(t, obstacle)
 	require.Equal(t, base.StatusPeriod+paxos.Time(testAbsence), dueAt)
 
-	c.reports[1] = &frame.Fitness{Willing: true, Reaches: nodes(2)} // as from release 0.4
+	c.reports[1] = &frame.Fitness{Willing: true, Reaches: nodes(2)} // without a confirmation
 	c.runUntilReplacement(time.Second)
 	_, obstacle = c.Outlook(&c.view)
 	require.Contains(t, obstacle, "synod member replace 3")

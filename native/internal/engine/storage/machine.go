@@ -71,8 +71,8 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 		return state, nil
 	}
 
-	// The snapshot of that Restore may be lost too. Release 0.4 did not write datafile.Overwriting, so a
-	// lost snapshot also casts doubt on a machine without a bookmark.
+	// The snapshot of that Restore may be lost too. A directory of release 0.4 lacks
+	// datafile.Overwriting, so a lost snapshot also casts doubt on a machine without a bookmark.
 	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
 	missing := s.Survey.snapshotCoveringSlot(newest + 1)
 	lost := s.Files.Unreadable() || missing != 0

@@ -65,8 +65,8 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 }
 
 // chooseListener returns the address at which this machine reaches one of a node's listeners. It
-// prefers DefaultEndpoint under any name, because releases up to 0.5 always used it, and otherwise
-// takes the first.
+// prefers DefaultEndpoint under any name, because commands use that address without a folder too,
+// and otherwise takes the first.
 func chooseListener(list string) (Endpoint, bool) {
 	var all []Endpoint
 	for text := range strings.SplitSeq(list, ",") {

@@ -158,7 +158,7 @@ func readNodeCount(dir string) (int, error) {
 	name := filepath.Join(dir, nodeCountFile)
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		// Releases 0.1 and 0.2 wrote no such file, and always ran three nodes.
+		// A directory of release 0.1 or 0.2 has no such file, and always has three nodes.
 		for number := 1; number <= defaultNodeCount; number++ {
 			if _, err := os.Stat(nodeDataDir(dir, number)); err == nil {
 				return defaultNodeCount, nil
