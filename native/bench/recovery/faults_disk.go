@@ -79,16 +79,17 @@ func largeValue() []byte {
 
 // fillDisks lets another file take all free space on the victims' disks, and deletes it at the end.
 func (r *round) fillDisks(ctx context.Context) (func() error, error) {
-	ballast := func(i int) string {
-		return r.network.Hosts[i].Path(filepath.Join(r.DataDir(i), "ballast"))
+	// The name must not be one that a node uses, because it deletes some of those on a full disk.
+	filler := func(i int) string {
+		return r.network.Hosts[i].Path(filepath.Join(r.DataDir(i), "filler"))
 	}
 	// A node frees what it can, so the file keeps growing for as long as the fault lasts.
 	stopGrowing := repeat(ctx, 20*time.Millisecond, func() error {
-		return forEach(r.victims, func(i int) error { return growUntilFull(ballast(i)) })
+		return forEach(r.victims, func(i int) error { return growUntilFull(filler(i)) })
 	})
 	free := func() error {
 		return errors.Join(stopGrowing(),
-			forEach(r.victims, func(i int) error { return os.Remove(ballast(i)) }))
+			forEach(r.victims, func(i int) error { return os.Remove(filler(i)) }))
 	}
 	if err := r.exhaustLogs(ctx); err != nil {
 		return nil, errors.Join(err, free())
@@ -117,7 +118,7 @@ func (r *round) exhaustLogs(ctx context.Context) error {
 	})
 }
 
-var ballastBlock [1 << 20]byte
+var fillerBlock [1 << 20]byte
 
 func growUntilFull(name string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
@@ -126,7 +127,7 @@ func growUntilFull(name string) error {
 	}
 	defer f.Close()
 	for err == nil {
-		_, err = f.Write(ballastBlock[:])
+		_, err = f.Write(fillerBlock[:])
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return nil
