@@ -76,6 +76,8 @@ func slowLinksRegressionScripts() (all []Regression) {
 	add("busy-leader-slows", 3, slowBusyLeader)
 	add("import-fills-links", 3, slowLeaderByImport)
 	add("leader-loses-packets", 3, loseLeadersPackets)
+	add("preferred-loses-packets", 3, losePreferredNodesPackets)
+	add("follower-loses-packets", 3, loseFollowersPackets)
 	add("long-links-with-jitter", 3, jitterOnLongLinks)
 	add("all-links-slow", 3, slowAllLinks)
 	add("slow-leader-with-witness", 2, slowLeaderWithWitness)
@@ -255,20 +257,41 @@ func slowAllLinks(s *scriptRunner) {
 	}
 }
 
-// loseLeadersPackets lets the leader's links lose a fifth of their packets, which TCP repeats. Most
-// round trips stay short, and none reaches half of the election timeout.
-func loseLeadersPackets(s *scriptRunner) {
-	s.keepProbing(1, 2, 3)
+// losePackets lets a node's links lose a fifth of their packets, which TCP repeats. Most round
+// trips stay short, and none reaches half of the default election timeout.
+func (s *scriptRunner) losePackets(id paxos.NodeID) {
 	retransmission := func() time.Duration {
 		return Pick(s.Random, 200*time.Millisecond, 0, 0, 0, 0) + s.Between(0, time.Millisecond)
 	}
-	for _, id := range [...]paxos.NodeID{2, 3} {
-		s.links[1][id].jitter = retransmission
-		s.links[id][1].jitter = retransmission
+	for other := range s.links {
+		s.links[id][other].jitter = retransmission
+		s.links[other][id].jitter = retransmission
 	}
+}
+
+func loseLeadersPackets(s *scriptRunner) {
+	s.keepProbing(1, 2, 3)
+	s.losePackets(1)
 	s.runUntil(time.Minute, func() bool { return s.leader() != nil && s.leader().ID() != 1 })
 	s.requireFastLeader(2, 3)
 	s.requireSameLeader(scriptStepTimeout)
+}
+
+// losePreferredNodesPackets requires that the node does not take over, only to hand over again.
+func losePreferredNodesPackets(s *scriptRunner) {
+	s.setUpPreferredLeader()
+	s.losePackets(3)
+	s.requireSameLeader(time.Minute)
+}
+
+// loseFollowersPackets requires that the preferred node leads as soon as its probation has ended.
+func loseFollowersPackets(s *scriptRunner) {
+	s.setUpPreferredLeader()
+	follower := paxos.NodeSet(0).With(1).With(2).Without(s.leader().ID()).Next(0)
+	s.losePackets(follower)
+	// The node has led once or twice, and each time doubles its probation.
+	s.require(s.runUntil(4*s.Plan.probation()+5*time.Second, s.leaderIs(3)), "placement",
+		"the preferred node does not lead")
 }
 
 // jitterOnLongLinks gives all links a round trip of 80 ms, and then a delay of 80 ms each way. Each

@@ -44,6 +44,7 @@ func sampleFrames() [][]byte {
 			Conditions: []string{"disk_full", "starting"}}),
 		AppendHealthAndBudget(nil, t, 1<<27, RefusesWrites, &HealthReport{UnixMilli: 1 << 40,
 			Conditions: []string{"starting"}}),
+		AppendCandidacy(nil, t, Fitness{Willing: true, Reaches: 12, Stalls: 8}),
 	}
 }
 
@@ -150,7 +151,7 @@ func FuzzFrameDecodingNeverPanics(f *testing.F) {
 		case HealthAndBudget:
 			again = AppendHealthAndBudget(nil, got.Tag, got.Budget, got.Flags,
 				new(DecodeHealth(got.Body)))
-		case Candidacy:
+		case Candidacy, CandidacyAndStalls:
 			again = AppendCandidacy(nil, got.Tag, got.Fitness)
 		case Note:
 			again = AppendNote(nil, got.Tag, got.Body)

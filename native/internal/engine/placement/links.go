@@ -111,6 +111,11 @@ func (p *Policy) hasBetterLinksThanLeader(v *View, id paxos.NodeID) bool {
 		nearby.Len() >= v.Accept && nearby.With(v.Leader).Len() >= v.Prepare
 }
 
+// hasWellLinkedQuorum reports whether a voter has good links to an accept quorum.
+func (p *Policy) hasWellLinkedQuorum(v *View, id paxos.NodeID) bool {
+	return p.wellLinkedTo(v, id).Len() >= v.Accept
+}
+
 // wellLinkedTo returns a voter together with the voters to which it has a good link. Each end pings
 // over its own connection, and only one of those may be slow, so both ends must agree.
 func (p *Policy) wellLinkedTo(v *View, id paxos.NodeID) paxos.NodeSet {
@@ -126,7 +131,8 @@ func (p *Policy) knowsLinksOf(id paxos.NodeID) bool {
 // reachedBy returns the nodes to which a node has a good link, by its own latest account.
 func (p *Policy) reachedBy(v *View, id paxos.NodeID) paxos.NodeSet {
 	if id == p.node {
-		return v.Reaches
+		return v.Reaches &^ v.Stalls
 	}
-	return p.peers[id].fitness.Reaches
+	report := &p.peers[id].fitness
+	return report.Reaches &^ report.Stalls
 }

@@ -13,7 +13,8 @@
 // minutes by default. It starts over once the voter has led for that long, or when the node that
 // counts it restarts. A healthy voter is not stopping, applies commands within an election timeout
 // plus one second, has enough space, needs no repair, and reaches every voter that the leader does.
-// Its disk writes and round trips take at most half an election timeout.
+// Its disk writes and round trips take at most half an election timeout. If the leader has good
+// links to a quorum, as defined below, it must have them too.
 //
 // Regardless of priorities, a leader also hands over in these cases:
 //
@@ -45,7 +46,8 @@
 // The leader replaces one disk at a time, after its own value of --auto-replace, and logs
 // "replacing a lost disk automatically". Every other voter must confirm that the old disk is
 // absent. The new disk must have been healthy and current for ten election timeouts, and no other
-// membership change may be pending. The wait starts again in these cases:
+// membership change may be pending. Pings that only stall are no obstacle, because a voter with
+// such links is better than none. The wait starts again in these cases:
 //
 //   - The old disk tries to connect, or a voter's connection to the node is rejected, as it is for
 //     an expired certificate.
@@ -91,7 +93,8 @@ type View struct {
 	// Prefixes holds the last slot that each of them knows to be chosen.
 	Candidates paxos.NodeSet
 	Prefixes   [paxos.MaxNodes]paxos.Slot
-	Reaches    paxos.NodeSet // the voters to which this node has a good link
+	Reaches    paxos.NodeSet // the voters to which this node's round trip is short enough
+	Stalls     paxos.NodeSet // those of Reaches to which its pings often stall
 	LowDisk    paxos.NodeSet // the peers that lack disk space
 	Unfit      paxos.NodeSet // the peers that have a wrong state or a failing disk, or are leaving
 	// Heard is like Candidates, but also has the voters that are connected only for data.
@@ -219,6 +222,7 @@ func (p *Policy) Fitness(v *View) frame.Fitness {
 	f := frame.Fitness{
 		Priority: p.priority,
 		Reaches:  v.Reaches,
+		Stalls:   v.Stalls,
 		Willing:  v.Healthy && v.Now >= p.refuseLeadershipUntil,
 	}
 	if v.Now < p.announceManualLeaderUntil {
@@ -345,6 +349,10 @@ func (p *Policy) isPeerKeepingUp(v *View, id paxos.NodeID) bool {
 func (p *Policy) isPeerReadyToLead(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
 	if !(v.Candidates & v.Reaches).Has(id) || !p.isPeerKeepingUp(v, id) {
+		return false
+	}
+	// Such a peer would soon hand over again, because of its stalling links.
+	if p.hasWellLinkedQuorum(v, p.node) && !p.hasWellLinkedQuorum(v, id) {
 		return false
 	}
 	// A link may work in only one direction, so consult both of its ends.

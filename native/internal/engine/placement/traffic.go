@@ -93,7 +93,7 @@ func shorter(a, b paxos.Time) paxos.Time { return min(cmp.Or(a, b), cmp.Or(b, a)
 // reachesQuorumQuickly reports whether the links that a write needs are clear. One quick ping is
 // not enough, because a ping to a neighbor bypasses the queue at the site's uplink.
 func (m *trafficMeter) reachesQuorumQuickly(v *View) bool {
-	quick := filterNodes(v.Reaches&v.Voters, func(id paxos.NodeID) bool {
+	quick := filterNodes(v.Reaches&v.Voters&^v.Stalls, func(id paxos.NodeID) bool {
 		// Without a measurement, nothing shows that the link is clear.
 		return v.RoundTrips[id] != 0 && v.RoundTrips[id] <= m.baselines[id].normal+m.maxQueueDelay
 	})
