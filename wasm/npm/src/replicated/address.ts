@@ -26,6 +26,11 @@ export class Address {
     return this.namespace.idFromName(objectName(this.name, 0, [])).toString();
   }
 
+  /** The ID that a plain object with the group's name would have. */
+  get plainId(): object {
+    return this.namespace.idFromName(this.name);
+  }
+
   with(places: Places): Address {
     return new Address(this.namespace, this.name, this.locations, places);
   }

@@ -2,7 +2,7 @@
 // version.
 
 import { type Action, type Id, REMEMBER_MS, writeEntry } from "./entry";
-import { GroupError, outdated, Retry } from "./errors";
+import { GroupError, otherKind, outdated, Retry } from "./errors";
 import { ALREADY_USED } from "./machine";
 import { type Parcel, unwrapExact, unwrapJson } from "./outcome";
 import type { Peers } from "./peers";
@@ -16,6 +16,8 @@ export interface Proposal {
   value: Parcel;
   key?: string | undefined;
   action?: Action | undefined;
+  /** The command is a call from `stub`. */
+  call?: true;
   /** The oldest version of the class that may handle the command. */
   needs?: number | undefined;
 }
@@ -38,6 +40,8 @@ export function checkTime({ at }: Proposal, first: boolean, { machine }: State):
 export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Array | undefined {
   const { id, at, value, key, action, needs = 0 } = proposal;
   const { code, machine } = state;
+  if (!action && Boolean(proposal.call) !== Boolean(code.effects))
+    throw otherKind(proposal.call ? "stub()" : "propose()", proposal.call);
   // The peers' versions matter if this class cannot recognize new commands, or may cause a rise.
   const needsPeers = code.version > (code.hasVersionOf ? machine.version : 0);
   // So does their support for seeds, until that is known.

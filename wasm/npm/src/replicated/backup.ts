@@ -7,6 +7,8 @@ import type { Timer } from "./timers";
 const FORMAT = "synod-replicated-1";
 
 export interface Backup {
+  /** The state is that of a class from `replicate`. */
+  effects?: true;
   /** The version of the class whose form the state has. */
   version: number;
   time: number;

@@ -27,7 +27,7 @@ const REGIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "oc", "afr", "me
 const MAX_LOGGED_HINTS = 100;
 
 const NODE = integer(0, NODES.length - 1);
-const KEY: Rule = [
+export const KEY: Rule = [
   "a string of 1 to 256 characters",
   (v) => typeof v === "string" && v.length > 0 && v.length <= 256,
 ];
@@ -61,7 +61,8 @@ function logUnknownHints(hints: readonly string[]): void {
   }
 }
 
-export const group: typeof api.group = (namespace, name, options = {}) => {
+/** Checks the arguments of `group`. Returns a function that makes a Caller, with fallback hints. */
+export function connect(namespace: object, name: string, options: api.GroupOptions) {
   check("namespace", namespace, [
     "a Durable Object namespace binding",
     (v) => typeof Object(v).idFromName === "function",
@@ -73,10 +74,15 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
   checkOptions(options, OPTIONS);
   const { locations, timeoutMs = 10_000 } = options;
   logUnknownHints(locations ?? []);
-  const caller = (hints: readonly string[] = []) => {
+  return (hints: readonly string[] = []) => {
     const address = new Address(namespace as Namespace, name, locations ?? hints);
     return new Caller(address, routeTo(address.id), timeoutMs);
   };
+}
+
+export const group: typeof api.group = (namespace, name, options = {}) => {
+  const caller = connect(namespace, name, options);
+  const { locations } = options;
   return {
     async propose<Result>(command: unknown, options: { key?: string | undefined } = {}) {
       // `commands.map(group.propose)` passes an index here.

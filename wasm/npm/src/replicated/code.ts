@@ -4,6 +4,7 @@ import type * as api from "@synodlab/synod";
 import { reason } from "../error";
 import { decode, encode, isPlainJson } from "./codec";
 import { difference, dropped } from "./digest";
+import { EFFECTS, type Effects } from "./effects";
 import { DEFERRED_UPDATE, GroupError, stateError } from "./errors";
 import { GUEST, type Guest, Halt } from "./guest";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
@@ -72,6 +73,11 @@ export class Code {
     if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 0)
       throw new GroupError("setup", `${name}.version must be a positive integer`);
     this.version = version;
+    this.effects?.checkSetup();
+  }
+
+  get effects(): Effects | undefined {
+    return Reflect.get(this.user, EFFECTS);
   }
 
   get guest(): Guest | undefined {

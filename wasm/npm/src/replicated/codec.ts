@@ -72,7 +72,19 @@ function tagged(tag: string, content: string | number): string {
 }
 
 /** The error for a value that the encoding does not support. */
-export class Unstorable extends TypeError {}
+export class Unstorable extends TypeError {
+  /** Describes the value without its path, which may quote the state. */
+  readonly #what: string;
+
+  constructor(path: Step[], what: string) {
+    super(`${formatPath(path)} is ${what}, which cannot be stored`);
+    this.#what = what;
+  }
+
+  get what(): string {
+    return this.#what;
+  }
+}
 
 export class Encoder {
   /** Describes the first value that plain JSON would change. */
@@ -172,7 +184,7 @@ export class Encoder {
   }
 
   private refusal(what: string): TypeError {
-    return new Unstorable(`${formatPath(this.path)} is ${what}, which cannot be stored`);
+    return new Unstorable(this.path, what);
   }
 }
 

@@ -44,6 +44,11 @@ export interface Entry {
   action?: Action | undefined;
   command?: unknown;
   /**
+   * Marks the command as the effect of a call; see effects.ts. It is the digest of that call, or ""
+   * if there is no key.
+   */
+  effectOf?: string;
+  /**
    * The encoded state before the group's first command, so that a replay does not depend on the
    * field initializers of a later class.
    */

@@ -76,6 +76,16 @@ export function outdated(needed: number, running: number): GroupError {
   );
 }
 
+/** `what` belongs to a class from `replicate` if `effects` is set, and else to a `Replicated`. */
+export function otherKind(what: string, effects: boolean | undefined): GroupError {
+  const kinds = ["extends Replicated", "comes from replicate()"];
+  const [theirs, ours] = effects ? kinds.reverse() : kinds;
+  return new GroupError(
+    "setup",
+    `${what} is for a class that ${theirs}, but this object's class ${ours}; use a class of the right kind`,
+  );
+}
+
 const UPGRADE_STEP =
   "deploy this package to all objects and callers at once, or deploy package 0.12 first";
 

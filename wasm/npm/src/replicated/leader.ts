@@ -60,6 +60,14 @@ export class Leader {
     this.reads = [];
   }
 
+  /** Passes one command to the core, ahead of the queue. Returns its slot, unless it is refused. */
+  propose(command: api.Command, now: number): number | undefined {
+    const outcome = this.replica.propose(command);
+    if (outcome.refused) return undefined;
+    this.slots.set(outcome.slot, now);
+    return outcome.slot;
+  }
+
   /** Passes the queued commands and reads to the core. */
   submit(now: number): void {
     for (const [id, command] of this.commands) {

@@ -7,7 +7,7 @@ import type { Code } from "./code";
 import { decode, revive } from "./codec";
 import { digest } from "./digest";
 import { type Action, type Entry, type Id, newerPackage, REMEMBER_MS } from "./entry";
-import { outdated, stateError } from "./errors";
+import { otherKind, outdated, stateError } from "./errors";
 import { failure, isFailure, type Outcome, success } from "./outcome";
 import { toBytes, toText } from "./parts";
 import { type Paths, UNMOVED } from "./places";
@@ -46,6 +46,7 @@ interface Saved {
   done: [id: string, [at: number, Outcome]][];
   keys?: [key: string, KeyUse][];
   ledger?: Ledger;
+  effects?: true;
   state?: unknown;
 }
 
@@ -89,7 +90,20 @@ export class Machine {
   }
 
   get nextTimer(): number {
+    return this.code.effects?.alarmAt ?? this.nextScheduled;
+  }
+
+  private get nextScheduled(): number {
     return this.ledger.timers[0]?.[0] ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Marks a snapshot or a backup, so that a class of the other kind does not misread it. */
+  private get kind(): { effects?: true } {
+    return this.code.effects ? { effects: true } : {};
+  }
+
+  hasKey(key: string): boolean {
+    return this.keys.has(key);
   }
 
   /** Returns the outcome of a command that has been executed. */
@@ -109,13 +123,14 @@ export class Machine {
     // Skip duplicates, and also expired commands, which may have been executed and then forgotten.
     // The caller of an expired command has already given up.
     if (action?.kind === "tick" || at < this.time - REMEMBER_MS || this.outcomeOf(id)) return;
-    this.done.set(String(id), [at, action ? success(this.act(action)) : this.executeOnce(entry)]);
+    const outcome = action ? success(this.act(action)) : this.executeOnce(entry);
+    if (outcome) this.done.set(String(id), [at, outcome]);
   }
 
   /** Moves the time forward, and executes the timers that are due on the way. */
   private advance(time: number): void {
     const end = Math.max(this.time, time);
-    for (let n = 0; n < MAX_TIMERS_PER_ENTRY && this.nextTimer <= end; n++) {
+    for (let n = 0; n < MAX_TIMERS_PER_ENTRY && this.nextScheduled <= end; n++) {
       const [due, command] = this.ledger.timers.shift()!;
       this.time = Math.max(this.time, due);
       const outcome = this.execute(decode(command));
@@ -126,15 +141,28 @@ export class Machine {
     forgetBefore(end - KEY_MS, this.keys);
   }
 
-  private executeOnce({ key, command, initial }: Entry): Outcome {
+  private executeOnce({ key, command, initial, effectOf }: Entry): Outcome | undefined {
+    if ((effectOf !== undefined) !== Boolean(this.code.effects)) {
+      // The first command decides the kind of a group. A later stray one must not halt it for good.
+      if (this.ledger.used) return undefined;
+      throw otherKind("the group's log", !this.code.effects);
+    }
     if (initial && !this.ledger.used) this.code.setInitialState(initial, this.version);
     if (this.ledger.backup) Object.assign(this.ledger, { backup: undefined, pieces: {} });
-    if (key === undefined) return this.execute(command);
-    const given = digest(command);
-    if (!this.keys.has(key)) this.keys.set(key, [this.time, given, this.execute(command)]);
-    const [, first, outcome] = this.keys.get(key)!;
-    if (first === given) return outcome;
-    return failure(keyReused(key));
+    const run = () => (this.code.effects ? this.commit(command) : this.execute(command));
+    if (key === undefined) return run();
+    const given = effectOf ?? digest(command);
+    const [, first, earlier] = this.keys.get(key) ?? [];
+    if (earlier) return first === given ? earlier : failure(keyReused(key));
+    const outcome = run();
+    if (outcome) this.keys.set(key, [this.time, given, outcome]);
+    return outcome;
+  }
+
+  private commit(effect: unknown): Outcome | undefined {
+    const outcome = this.code.effects!.commit(effect);
+    if (outcome) this.ledger.used = true;
+    return outcome;
   }
 
   private execute(command: unknown): Outcome {
@@ -199,7 +227,8 @@ export class Machine {
   }
 
   /** The import may have been acknowledged, so a class whose `restore` fails here must halt. */
-  import({ version, state, time, timers, keys }: Backup): undefined {
+  import({ version, state, time, timers, keys, effects }: Backup): undefined {
+    if (effects !== this.kind.effects) throw otherKind("the backup", effects);
     this.code.restore(version ? revive(state) : state, version);
     Object.assign(this.ledger, { used: true, timers, pieces: {} });
     this.time = Math.max(this.time, time);
@@ -215,6 +244,7 @@ export class Machine {
     const text = this.capture(version);
     const state = text && JSON.parse(text);
     return writeBackup({
+      ...this.kind,
       version,
       time,
       timers: ledger.timers,
@@ -235,7 +265,7 @@ export class Machine {
   /** Returns the whole state, or throws if `restore` would not bring it back. */
   save(): Uint8Array {
     const version = this.savesAs;
-    const common = { time: this.time, done: [...this.done] };
+    const common = { ...this.kind, time: this.time, done: [...this.done] };
     const saved: Saved = version
       ? { version: 2, ...common, keys: [...this.keys], ledger: { ...this.ledger, version } }
       : { version: 1, ...common };
@@ -255,6 +285,7 @@ export class Machine {
     const text = toText(bytes);
     const saved: Saved = JSON.parse(text);
     if (saved.version > 2) throw newerPackage("snapshot");
+    if (saved.effects !== this.kind.effects) throw otherKind("the group's state", saved.effects);
     const { time, done, keys, state, ledger = { ...new Ledger(), used: time > 0 } } = saved;
     if (ledger.version > this.code.version) throw outdated(ledger.version, this.code.version);
     this.code.restore(ledger.version ? revive(state) : state, ledger.version);

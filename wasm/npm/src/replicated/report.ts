@@ -79,6 +79,7 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   const disputed = state.audit.problems.length > 0;
   member.links.refusals.forEach(note);
   state.problems.forEach(note);
+  member.executor?.problems.forEach(note);
   try {
     state.retestRefusedRise();
   } catch (error) {

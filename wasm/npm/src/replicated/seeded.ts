@@ -113,7 +113,7 @@ export function withSeed<T>(stream: Stream | undefined, time: number, work: () =
     stream.fill(new Uint8Array(array.buffer, array.byteOffset, array.byteLength));
     return array;
   };
-  const replacements: [owner: object, name: string, value: unknown][] = [
+  const replacements: Replacement[] = [
     [Date.prototype, "constructor", date], // keeps `value.constructor === Date` true
     [globalThis, "Date", date],
     [performance, "now", () => time],
@@ -121,7 +121,13 @@ export function withSeed<T>(stream: Stream | undefined, time: number, work: () =
     [crypto, "randomUUID", () => stream.uuid()],
     [crypto, "getRandomValues", getRandomValues],
   ];
+  return withReplaced(replacements, work);
+}
 
+export type Replacement = [owner: object, name: string, value: unknown];
+
+/** Runs synchronous `work` while some properties have other values. */
+export function withReplaced<T>(replacements: Replacement[], work: () => T): T {
   const originals = replacements.map(([owner, name, value]) => {
     const original = Object.getOwnPropertyDescriptor(owner, name);
     Object.defineProperty(owner, name, { value, configurable: true, writable: true });

@@ -213,12 +213,14 @@ export class Site implements Home {
     if (this.erased || this.superseded) return;
     this.store.upgrade();
     this.store.set("paths", this.places.paths);
+    this.code.effects?.dismissListeners();
     if (this.retired) this.stop();
     else this.awake?.links.reset(node);
   }
 
   private stop(): void {
     this.awake?.stop();
+    this.code.effects?.dismissListeners();
     this.alarm.follow(NEVER);
   }
 

@@ -123,9 +123,10 @@ export class State {
     this.usesSeeds ||= this.store.set("usesSeeds", true);
   }
 
-  /** Returns the seed for a new entry. A guest gets none, because it has its own runtime. */
+  /** Returns the seed for a new entry. A guest has its own runtime, and effects are not replayed. */
   nextSeed(): string | undefined {
-    return this.usesSeeds && !this.code.guest ? newSeed() : undefined;
+    const { guest, effects } = this.code;
+    return this.usesSeeds && !guest && !effects ? newSeed() : undefined;
   }
 
   /** Replaces the state with a snapshot. */
