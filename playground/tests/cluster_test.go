@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/websocket"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/playground"
@@ -127,6 +129,38 @@ func TestDragAndDropOpensScenariosAndTracesAndRefusesOtherFiles(t *testing.T) {
 	open(t, phone, link).awaitText("#story", "S1 learns that red is chosen")
 	p.press(".tabs", "Scenario")
 	p.awaitText("#story", "Half of four")
+}
+
+func TestDroppedFileIsDecodedOrRefusedWithItsCause(t *testing.T) {
+	t.Parallel()
+	p := open(t, desktop, "")
+	eventOf := func(value string) string {
+		return `{"kind":"chosen","at":5,"node":"S1","value":"` + value + `"}`
+	}
+	drop := func(name string, e encoding.Encoding, text string) {
+		file, err := e.NewEncoder().Bytes([]byte(text))
+		require.NoError(t, err)
+		p.dropBytes(name, file)
+	}
+
+	for value, e := range map[string]encoding.Encoding{
+		"é\ufffd": unicode.UTF8,
+		"émark":   unicode.UTF8BOM,
+		"élittle": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"ébig":    unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+	} {
+		drop("run.jsonl", e, eventOf(value))
+		p.awaitText("#story", "S1 learns that "+value+" is chosen")
+	}
+
+	drop("a.jsonl", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), eventOf("red"))
+	p.awaitToast("a.jsonl cannot be opened: it is not a text file, or it is UTF-16 without")
+	p.dropBytes("b.jsonl", []byte(eventOf("caf\xe9")))
+	p.awaitToast("b.jsonl cannot be opened: it is neither valid UTF-8")
+
+	drop("saved.html", unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		`<html><meta name="fragment" content="#B-14">`)
+	p.wait(`location.hash.startsWith("#B-14")`)
 }
 
 func TestStaticSiteHidesTheLiveClusterTab(t *testing.T) {

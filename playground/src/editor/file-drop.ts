@@ -2,6 +2,7 @@
 
 import type { App } from "../app";
 import { savedLink } from "../export/saved-page";
+import { readText } from "../ui/text-file";
 
 /** A larger file would not fit into the memory of a tab. */
 const MAX_BYTES = 256 << 20;
@@ -74,9 +75,7 @@ export async function openFile(app: App, file: File): Promise<void> {
     }
     const bytes = new Uint8Array(await file.arrayBuffer());
     if (isRecording(bytes)) return await app.openTrace(bytes, file.name);
-    const text = textOf(bytes);
-    if (text === undefined)
-      throw new Error("it is not a text file; choose a scenario or a trace");
+    const text = await readText(file);
     if (isTrace(text)) return await app.openTrace(text, file.name);
     if (fragmentIn(text)) return await followLink(app, fragmentIn(text));
     if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
@@ -105,19 +104,6 @@ export function isRecording(bytes: Uint8Array): boolean {
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
   if (bytes[0] === ORIGIN) return size >= 8 && size < 512;
   return size > 60 && size < (bytes[0] === RESUME ? bytes.length : 1 << 16);
-}
-
-/** Decodes a file as UTF-8 or UTF-16. Returns undefined if it is not a text file. */
-export function textOf(bytes: Uint8Array): string | undefined {
-  const [a, b] = bytes;
-  const wide = a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : "";
-  const unmarked = !wide && bytes.length > 1 && b === 0 && a !== 0 ? "utf-16le" : "";
-  try {
-    const text = new TextDecoder(wide || unmarked || "utf-8", { fatal: true }).decode(bytes);
-    return text.slice(0, SNIFF_LENGTH).includes("\0") ? undefined : text.replace(/\r\n?/g, "\n");
-  } catch {
-    return undefined;
-  }
 }
 
 /** Whether a text is a trace, which has one JSON object per line. */

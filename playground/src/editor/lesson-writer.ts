@@ -8,8 +8,9 @@ import { fetchFile } from "../engine/site";
 import { savedLink } from "../export/saved-page";
 import { type ParsedLesson, type Path, type Place, place } from "../state/course";
 import { type Draft, Drafts } from "../state/drafts";
+import { readText } from "../ui/text-file";
 import { type EditorView, edit, selectRange, show } from "./editor";
-import { followLink, textOf } from "./file-drop";
+import { followLink } from "./file-drop";
 import { copyOfPage } from "./lesson-copy";
 
 /** The text is checked once the teacher has stopped typing for this long. */
@@ -149,9 +150,7 @@ export class Writer {
 /** Returns the text of a Markdown file. Throws an Error with the reason if it cannot be edited. */
 async function lessonText(file: File): Promise<string> {
   if (file.size > MAX_FILE_BYTES) throw new Error("a lesson can have at most 64 KiB");
-  const text = textOf(new Uint8Array(await file.arrayBuffer()));
-  if (text === undefined)
-    throw new Error("it is not UTF-8 or UTF-16 text; save it as plain UTF-8 text");
+  const text = await readText(file);
   if (!text.trim()) throw new Error("it is empty");
   return text;
 }

@@ -3,6 +3,7 @@
 // are tested with that package's test data.
 
 import { withChecksum } from "../engine/link";
+import { decodeFile } from "../ui/text-file";
 
 /** The link is in the file's first lines, and has at most 512 KiB, or twice that in UTF-16. */
 const HEAD_BYTES = 2 << 20;
@@ -23,7 +24,12 @@ const FULL_LINK = /^#[slt]=/;
  * Throws an Error with the reason for any other web page.
  */
 export async function savedLink(file: Blob): Promise<string | undefined> {
-  const text = decode(new Uint8Array(await file.slice(0, HEAD_BYTES).arrayBuffer()));
+  // No byte is refused, because only the file's ASCII characters matter.
+  return savedLinkIn(await decodeFile(file.slice(0, HEAD_BYTES)));
+}
+
+/** Does the same as `savedLink` for the text at the start of a file. */
+export function savedLinkIn(text: string): string | undefined {
   const tag = firstTag(text);
   if (!tag) return undefined;
 
@@ -38,14 +44,6 @@ export async function savedLink(file: Blob): Promise<string | undefined> {
   if (FULL_LINK.test(fragment) && !hasValidChecksum(fragment))
     throw new Error("the run in it is damaged; ask for the file again");
   return fragment;
-}
-
-/** Decodes a file without rejecting any byte, because only its ASCII characters matter. */
-function decode(bytes: Uint8Array): string {
-  const [first, second] = bytes;
-  if (first === 0xfe || first === 0) return new TextDecoder("utf-16be").decode(bytes);
-  if (first === 0xff || second === 0) return new TextDecoder("utf-16le").decode(bytes);
-  return new TextDecoder().decode(bytes);
 }
 
 /** Names the tag that begins a text, after any comments. A link in angle brackets is no tag. */
