@@ -77,7 +77,7 @@ var importRules = []importRule{
 	{dir: "native/internal/engine", ownDirs: []string{"core/paxos", "core/trace", "native/disk",
 		"native/wire", "native/internal/certs", "native/internal/flight", "native/internal/notice",
 		"native/internal/metric", "native/internal/version", "native/internal/bufpool",
-		"native/internal/health", "native/internal/datafile"},
+		"native/internal/health", "native/internal/datafile", "native/internal/textfile"},
 		thirdParty: []string{"*"}},
 	{dir: "native/internal/datafile"},
 	{dir: "playground/bundle/check", ownDirs: []string{"playground/bundle/internal/sources"}},

@@ -40,8 +40,8 @@ func Parse(name, text string, v *Vocabulary) (*File, error) { return syntax.Pars
 // equals f except for positions, and formatting it again yields the same text.
 func Format(f *File) string { return syntax.Format(f) }
 
-// Decode converts a text, which may be UTF-16, to UTF-8 without a byte-order mark and with "\n"
-// line endings. The error is an *Error with the position of the first invalid byte.
+// Decode checks that a text is UTF-8, and gives it "\n" line endings, as Parse does. The error is an
+// *Error with the position of the first invalid byte.
 func Decode(text string) (string, error) { return syntax.Decode(text) }
 
 // Complete returns the valid completions of the last word of begun. begun is the text before the

@@ -109,7 +109,8 @@ func (r *Reader) Finish() {
 func (r *Reader) FromNodes() bool { return r.usesWallClock || r.sawThreePartBallot }
 
 func (r *Reader) readLine(text []byte) {
-	const mark = "\ufeff" // byte order mark, which some editors add
+	// Files that were joined keep their byte order marks, and a decoder removes only the first.
+	const mark = "\ufeff"
 	if len(text) >= len(mark) && string(text[:len(mark)]) == mark {
 		text = text[len(mark):]
 	}

@@ -10,11 +10,15 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/certs"
@@ -50,12 +54,12 @@ func TestPasswordFromStandardInputIsUsedWholeOrRefused(t *testing.T) {
 	ctl(0, "", "user list", "--user=root:two words")
 }
 
-func TestByteOrderMarkIsDroppedOnlyFromANewPassword(t *testing.T) {
+func TestByteOrderMarkIsRefusedOnlyInANewPassword(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	const mark = "\ufeff"
 	c := newLoneNode(t, "--bcrypt-cost", "4")
-	ctl := func(code int, input, line string) (warned bool) {
+	ctl := func(code int, input, line string) (namesMark bool) {
 		t.Helper()
 		args := strings.Fields("ctl " + line + " --endpoint " + c.addrs[0].client)
 		command := synod(t.Context(), args...)
@@ -63,24 +67,54 @@ func TestByteOrderMarkIsDroppedOnlyFromANewPassword(t *testing.T) {
 		command.Stdin = strings.NewReader(input)
 		out, _ := command.CombinedOutput()
 		require.Equal(t, code, command.ProcessState.ExitCode(), "%s <%q: %s", line, input, out)
-		return strings.Contains(string(out), "warning: the new password")
+		return strings.Contains(string(out), "begins with a byte order mark")
 	}
-	require.True(t, ctl(0, mark+"secret\r\n", "user add a --interactive=false"))
-	require.True(t, ctl(0, strings.Repeat(mark+"secret\r\n", 2), "user add b"))
-	require.True(t, ctl(0, "", "user add c:"+mark+"secret"))
-	require.True(t, ctl(0, "", "user add d --new-user-password "+mark+"secret"))
-	ctl(128, mark+"\n", "user add e --interactive=false")
-	ctl(128, "", "user add e:"+mark)
+	for _, mark := range []string{mark, "\xff\xfe", "\xfe\xff"} {
+		require.True(t, ctl(128, mark+"secret\r\n", "user add a --interactive=false"))
+		require.True(t, ctl(128, strings.Repeat(mark+"secret\r\n", 2), "user add a"))
+		require.True(t, ctl(128, "", "user add a:"+mark+"secret"))
+		require.True(t, ctl(128, "", "user add a --new-user-password "+mark+"secret"))
+	}
+	ctl(0, "secret\r\n", "user add a --interactive=false")
 
-	// An earlier release, or another client, has stored this password with its mark.
+	// Another client has stored this password with its mark.
 	_, err := c.client(1).UserAdd(t.Context(), "root", mark+"old")
 	require.NoError(t, err)
 	ctl(0, "", "auth enable")
 	require.False(t, ctl(0, "", "user list --user root:"+mark+"old"))
 	require.False(t, ctl(0, "secret\n"+mark+"old\n",
 		"user passwd root --interactive=false --user root"))
-	for _, user := range []string{"a", "b", "c", "d", "root"} {
+	for _, user := range []string{"a", "root"} {
 		ctl(0, "", "user get "+user+" --user "+user+":secret")
+	}
+}
+
+func TestCommandsReadCertificatesWithAByteOrderMark(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("`synod ctl` converts such files only on Linux")
+	}
+	testenv.Slow(t)
+	t.Parallel()
+	c := newTLSCluster(t)
+	for name, e := range map[string]encoding.Encoding{
+		"ca.crt":     unicode.UTF8BOM,
+		"client.crt": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"client.key": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+	} {
+		content, err := os.ReadFile(c.file(name))
+		require.NoError(t, err)
+		content, err = e.NewEncoder().Bytes(content)
+		require.NoError(t, err)
+		testenv.WriteFile(t, c.file(name), content)
+	}
+	for i := range c.addrs {
+		c.start(i+1, append(c.tlsFlags("node-"+strconv.Itoa(i+1)), "--client-cert-auth")...)
+	}
+	c.leader()
+
+	for _, command := range []string{"put k v", "ctl put k v", "ctl lock k true"} {
+		runLine(t, 0, command+" --endpoint "+c.addrs[0].client+" --cacert "+c.file("ca.crt")+
+			" --cert "+c.file("client.crt")+" --key "+c.file("client.key"))
 	}
 }
 

@@ -76,7 +76,12 @@ func TestNonScenarioInputIsIdentifiedInTheError(t *testing.T) {
 	t.Parallel()
 	recording := scenarioFile(t, "\x12\x75\x01\x00\x80\x78\x0d\xf3\x00\x00")
 	for _, c := range []struct{ args, wants string }{
-		{"run " + recording, "this is not text: it contains zero bytes; expected a scenario; `syn"},
+		{"run " + recording, "it contains zero bytes; expected a file saved as UTF-8; `syn"},
+		{"run " + scenarioFile(t, "t\x00i\x00t\x00"), "UTF-16 without a byte order mark"},
+		{"run " + scenarioFile(t, "\xff\xfe#\x00 \x00a"), ":1: invalid UTF-16"},
+		{"run " + scenarioFile(t, "{\x00}\x00\n\x00"), "UTF-16 without a byte order mark"},
+		{"run " + scenarioFile(t, "\x00{\x00}\x00\n"), "UTF-16 without a byte order mark"},
+		{"run " + scenarioFile(t, "{}\n{\"value\":\"caf\xe9\"}"), ":2: invalid UTF-8"},
 		{"run " + scenarioFile(t, "title Caf\xe9\n"),
 			":1:10: the text is not UTF-8: the byte 0xE9 comes"},
 		{"run https://example.org/synod/", "the link cannot be read: link: no scenario in it"},
@@ -87,6 +92,15 @@ func TestNonScenarioInputIsIdentifiedInTheError(t *testing.T) {
 		require.Equal(t, cli.ExitBad, code, c.args)
 		require.Contains(t, log, c.wants, c.args)
 	}
+}
+
+func TestJoinedTraceThatEndsInsideACharacterIsRead(t *testing.T) {
+	t.Parallel()
+	const part = "\ufeff" + `{"kind":"chosen","at":5,"node":"S1","value":"é"}` + "\n"
+	cut, _, _ := strings.Cut(part, "\xa9")
+	out, log, code := run(t, "run", "--trace", scenarioFile(t, part+part+cut))
+	require.Zero(t, code, log)
+	require.Equal(t, 2, strings.Count(out, `"value":"é"`))
 }
 
 func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
@@ -110,7 +124,7 @@ func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 		"Look at this:\n```\n" + unsafeScenario + "```\n": ":2:1: the text looks quoted",
 		"seed 4\nseed 5\n" + unsafeScenario: ":1:1: " +
 			"this line is overridden by a later one",
-		"title a\n\x00\n": "invisible character",
+		"title a\n\x01\n": "invisible character",
 	} {
 		name := scenarioFile(t, text)
 		_, log, code := run(t, "fmt", "-w", name)

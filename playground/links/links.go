@@ -21,7 +21,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/scenario/address"
 	"github.com/synodlab/synod/core/scenario/library"
@@ -67,15 +66,7 @@ func Holds(text string) bool {
 }
 
 // IsTrace reports whether a text is the content of a trace file.
-func IsTrace(text string) bool {
-	for i := range len(text) {
-		// White space is skipped, and so are byte order marks and the zeros of UTF-16.
-		if c := text[i]; c > ' ' && c < utf8.RuneSelf {
-			return c == '{'
-		}
-	}
-	return false
-}
+func IsTrace(text string) bool { return strings.HasPrefix(strings.TrimSpace(text), "{") }
 
 // Read returns the target of a link. It also accepts links that mail or chat software has altered.
 func Read(text string) (Target, error) {

@@ -3,11 +3,12 @@ package main
 import (
 	_ "embed"
 	"encoding/json"
+	"fmt"
 	"io"
 	"mime"
 	"net/http"
-	"strconv"
 
+	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/playground/links"
 )
 
@@ -15,6 +16,8 @@ import (
 // language's own limit, and also applies to links. The limit is checked after decoding, so a UTF-16
 // body may be twice as long, plus a byte order mark.
 const maxBodyBytes = 64 << 10
+
+var errBodyTooLong = fmt.Errorf("the body is longer than %d bytes", maxBodyBytes)
 
 const jsonContentType = "application/json"
 
@@ -45,7 +48,12 @@ func newHTTPHandler(run func(text string) (out []byte, ran bool), playground str
 	})
 
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
-		text, status, wrong := scenarioFromRequest(r)
+		body, err := readScenarioBody(r.Body)
+		if err != nil {
+			writeResponse(w, httpStatusOf(err), jsonContentType, scenario.AppendErrors(nil, err))
+			return
+		}
+		text, status, wrong := scenarioFromBody(body, r.Header.Get("Content-Type"))
 		if wrong != "" {
 			writeError(w, status, wrong)
 			return
@@ -79,26 +87,32 @@ func withPanicRecovery(next http.Handler) http.Handler {
 	})
 }
 
-// scenarioFromRequest extracts the scenario's text from a request to /run. If the request is
-// invalid, it returns the HTTP status and the error message to respond with.
-func scenarioFromRequest(r *http.Request) (text string, status int, wrong string) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+3))
+// readScenarioBody returns the text of a request to /run.
+func readScenarioBody(r io.Reader) (string, error) {
+	const maxEncodedBytes = 2*maxBodyBytes + 2
+	body, err := io.ReadAll(io.LimitReader(r, maxEncodedBytes+1))
 	if err != nil {
-		return "", http.StatusBadRequest, "cannot read the request body: " + err.Error()
+		return "", fmt.Errorf("cannot read the request body: %w", err)
 	}
-	text = decodeBody(body)
-	if len(text) > maxBodyBytes {
-		return "", http.StatusRequestEntityTooLarge,
-			"the body is longer than " + strconv.Itoa(maxBodyBytes) + " bytes"
+
+	text, err := decodeBody(body)
+	if len(body) > maxEncodedBytes || len(text) > maxBodyBytes {
+		return "", errBodyTooLong
 	}
-	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return text, err
+}
+
+// scenarioFromBody extracts the scenario's text from the body of a request to /run. If the body is
+// invalid, it returns the HTTP status and the error message to respond with.
+func scenarioFromBody(body, contentType string) (text string, status int, wrong string) {
+	kind, _, _ := mime.ParseMediaType(contentType)
 	if kind == jsonContentType {
-		return scenarioFromJSON([]byte(text))
+		return scenarioFromJSON([]byte(body))
 	}
-	if links.Holds(text) || links.IsTrace(text) {
-		return scenarioFromLink(text)
+	if links.Holds(body) || links.IsTrace(body) {
+		return scenarioFromLink(body)
 	}
-	return text, 0, ""
+	return body, 0, ""
 }
 
 // writeError sends an error response in the JSON format of scenario errors.

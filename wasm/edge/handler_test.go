@@ -93,3 +93,18 @@ func TestHandlerReadsAScenarioOrLinkInAnyEncoding(t *testing.T) {
 		httptest.NewRequest("POST", "/run", strings.NewReader("https://x/#s=1.AAAA")))
 	require.Equal(t, http.StatusBadRequest, w.Code)
 }
+
+func TestUnreadableBodyIsRefusedWithItsCause(t *testing.T) {
+	for body, cause := range map[string]string{
+		"t\x00i\x00t\x00":     "UTF-16 without a byte order mark",
+		"{\x00}\x00":          "UTF-16 without a byte order mark",
+		"\xff\xfe#\x00 \x00a": "invalid UTF-16",
+		`{"kind":"chosen","at":5,"node":"S1","value":"caf` + "\xe9\"}": "not UTF-8",
+	} {
+		for _, path := range []string{"/run", "/draw"} {
+			w := serveRequest(echo, httptest.NewRequest("POST", path, strings.NewReader(body)))
+			require.Equal(t, http.StatusBadRequest, w.Code, "%s %q", path, body)
+			require.Contains(t, w.Body.String(), cause, "%s %q", path, body)
+		}
+	}
+}

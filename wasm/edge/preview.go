@@ -77,14 +77,7 @@ func (s previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name
 // serveDiagramFromBody draws the request body, which may be a trace file, a scenario, or a link
 // that is too long for a URL.
 func serveDiagramFromBody(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+1))
-	text := decodeBody(body)
-	l := links.Target{Link: link.Link{Text: text}, Events: links.IsTrace(text)}
-	if err == nil && len(body) > 2*maxBodyBytes {
-		err = fmt.Errorf("%w: the body has more than %d bytes", errTooLargeToDraw, 2*maxBodyBytes)
-	} else if err == nil && !l.Events && links.Holds(text) {
-		l, err = links.Read(text)
-	}
+	l, err := targetFromBody(r.Body)
 	var p *traceDiagram
 	if err == nil {
 		p, err = diagramFromLink(l, "")
@@ -95,6 +88,28 @@ func serveDiagramFromBody(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
 	writeResponse(w, http.StatusOK, "image/svg+xml", p.renderSVG())
+}
+
+// targetFromBody returns the trace or the scenario in a request body.
+func targetFromBody(r io.Reader) (links.Target, error) {
+	body, err := io.ReadAll(io.LimitReader(r, 2*maxBodyBytes+1))
+	if err != nil {
+		return links.Target{}, err
+	}
+	if len(body) > 2*maxBodyBytes {
+		return links.Target{},
+			fmt.Errorf("%w: the body has more than %d bytes", errTooLargeToDraw, 2*maxBodyBytes)
+	}
+
+	text, err := decodeBody(body)
+	if err != nil {
+		return links.Target{}, err
+	}
+	isTrace := links.IsTrace(text)
+	if !isTrace && links.Holds(text) {
+		return links.Read(text)
+	}
+	return links.Target{Link: link.Link{Text: text}, Events: isTrace}, nil
 }
 
 func (s previewServer) servePage(w http.ResponseWriter, r *http.Request, fragment string) {
@@ -119,6 +134,8 @@ func httpStatusOf(err error) int {
 		return http.StatusNotFound
 	case errors.Is(err, errTooLargeToDraw):
 		return http.StatusUnprocessableEntity
+	case errors.Is(err, errBodyTooLong):
+		return http.StatusRequestEntityTooLarge
 	}
 	return http.StatusBadRequest
 }

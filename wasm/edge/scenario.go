@@ -2,7 +2,13 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
@@ -41,14 +47,19 @@ func scenarioFromJSON(body []byte) (text string, status int, wrong string) {
 	return scenarioFromLink(request.Link)
 }
 
-// decodeBody decodes a request body with scenario.Decode. If decoding fails, it returns the body
-// unchanged, so that the parser can report the error with its position.
-func decodeBody(body []byte) string {
-	text, err := scenario.Decode(string(body))
+// decodeBody returns the text of a request body, which is UTF-8 unless it begins with the byte order
+// mark of UTF-16.
+func decodeBody(body []byte) (string, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), body)
 	if err != nil {
-		return string(body)
+		return "", err
 	}
-	return text
+	plain, err := scenario.Decode(string(text))
+	// The decoder puts U+FFFD in place of broken UTF-16. In UTF-8, the author has written it.
+	if err == nil && strings.ContainsRune(plain, utf8.RuneError) && !utf8.Valid(body) {
+		return "", errors.New("the body is invalid UTF-16; send it as UTF-8")
+	}
+	return plain, err
 }
 
 // scenarioFromLink returns the text of the scenario in a link.

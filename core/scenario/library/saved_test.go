@@ -1,11 +1,9 @@
 package library
 
 import (
-	"encoding/binary"
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,10 +30,6 @@ var textTransforms = []textTransform{
 	}},
 	{"another title", func(text string) string { return text + "\ntitle Mine\n" }},
 	{"byte-order mark", func(text string) string { return "\ufeff" + text }},
-	{"UTF-16, lower byte first", utf16Encoder(binary.LittleEndian, "\ufeff")},
-	{"UTF-16, higher byte first", utf16Encoder(binary.BigEndian, "\ufeff")},
-	{"UTF-16 without a mark", utf16Encoder(binary.LittleEndian, "")},
-	{"UTF-16 without a mark, higher byte first", utf16Encoder(binary.BigEndian, "")},
 	{"carriage returns", func(text string) string { return strings.ReplaceAll(text, "\n", "\r") }},
 	{"both ends of a line", func(text string) string {
 		return strings.ReplaceAll(text, "\n", "\r\n")
@@ -63,16 +57,6 @@ var textTransforms = []textTransform{
 	}},
 }
 
-func utf16Encoder(order binary.AppendByteOrder, mark string) func(string) string {
-	return func(text string) string {
-		var b []byte
-		for _, unit := range utf16.Encode([]rune(mark + text)) {
-			b = order.AppendUint16(b, unit)
-		}
-		return string(b)
-	}
-}
-
 // replaceInSyntax replaces characters in the parsed part of a text, but not in titles, quotes or
 // comments.
 func replaceInSyntax(pairs ...string) func(string) string {
@@ -94,7 +78,7 @@ func replaceInSyntax(pairs ...string) func(string) string {
 }
 
 // Each scenario is parsed after every transformation in savings, and run after a random one.
-func TestRunIsIndependentOfFileEncodingAndLineEndings(t *testing.T) {
+func TestRunIsIndependentOfTypographyAndLineEndings(t *testing.T) {
 	testenv.Slow(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, e := range All() {

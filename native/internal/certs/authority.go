@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
@@ -154,10 +153,19 @@ func (a *Authority) Cluster() string {
 // OpenAuthority loads the CA that is stored in dir.
 func OpenAuthority(dir string) (*Authority, error) {
 	file := filepath.Join(dir, caFileBaseName)
-	pair, err := tls.LoadX509KeyPair(file+certFileSuffix, file+keyFileSuffix)
+	certFile, err := os.ReadFile(file + certFileSuffix)
 	if err != nil {
 		return nil, err
 	}
+	keyFile, err := os.ReadFile(file + keyFileSuffix)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := parseKeyPair(certFile, keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("cannot use %s with %s: %w", file+certFileSuffix, file+keyFileSuffix, err)
+	}
+
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if !signs || !pair.Leaf.IsCA {
 		return nil, fmt.Errorf("%s is not a CA certificate", file+certFileSuffix)

@@ -77,7 +77,7 @@ func readKeyPair(path string) (*keyPair, error) {
 	}
 
 	var parsed any
-	if block, _ := pem.Decode(text); block != nil {
+	if block, _ := pem.Decode(normalizePEM(text)); block != nil {
 		parsed, _ = x509.ParsePKCS8PrivateKey(block.Bytes) // the result is nil after an error
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)

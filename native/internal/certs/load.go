@@ -189,7 +189,7 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 	parse(f.Cert, func(chain []byte) error {
 		key := files[f.Key]
 		_, damage := parseCertificates(chain)
-		cert, err := tls.X509KeyPair(normalizePEM(chain), normalizePEM(key.data))
+		cert, err := parseKeyPair(chain, key.data)
 		switch {
 		case key.err != nil:
 			return key.err
@@ -200,7 +200,7 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 			m.cert = &cert
 			m.hasWholeChain = damage == nil
 			return nil
-		case bytes.Contains(key.data, []byte("ENCRYPTED")):
+		case bytes.Contains(normalizePEM(key.data), []byte("ENCRYPTED")):
 			err = errors.New(
 				"the key has a password, which is not supported: remove it with `openssl pkey -in FILE -out NEW`")
 		}

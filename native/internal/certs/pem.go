@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -9,6 +10,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
+
+	"github.com/synodlab/synod/native/internal/textfile"
 )
 
 // This file reads PEM files that people have edited or joined. Package pem silently skips whatever
@@ -20,6 +24,8 @@ var (
 	errDamagedBlock = errors.New("a PEM block is damaged or incomplete")
 	errBinaryInPEM  = errors.New(
 		"it has DER or other binary data among its PEM blocks; convert each part to PEM before you join them")
+	errPEMEncoding = errors.New(
+		"it is UTF-16 without a byte order mark, or joins parts in different encodings; save each part as UTF-8")
 )
 
 func damagedBlock(number int) error {
@@ -27,7 +33,7 @@ func damagedBlock(number int) error {
 }
 
 // decodePEM returns the intact blocks of a file. It also returns an error if the file has a damaged
-// block, or binary data beside the intact ones.
+// block, a part in another encoding, or binary data beside the intact blocks.
 func decodePEM(file []byte) (blocks []*pem.Block, damage error) {
 	checkSkipped := func(text []byte) {
 		if damage == nil && hasBlockRemains(text) {
@@ -44,6 +50,9 @@ func decodePEM(file []byte) (blocks []*pem.Block, damage error) {
 	}
 	checkSkipped(text)
 
+	if hasUndecodedPart(file) {
+		return blocks, errPEMEncoding
+	}
 	if len(blocks) > 0 && hasBinaryData(file) {
 		return blocks, errBinaryInPEM
 	}
@@ -67,27 +76,46 @@ func hasBlockRemains(text []byte) bool {
 	return false
 }
 
-// hasBinaryData reports whether a PEM file has a part that is not text in any usual encoding.
+// garbledText matches what a block in another encoding becomes when it is read as UTF-16.
+var garbledText = regexp.MustCompile(`[^\x00-\x7f\x{fffd}]{100}`)
+
+// hasUndecodedPart reports whether a PEM file has a block in an encoding that the file's start does
+// not declare. Such a block would pass for a comment.
+func hasUndecodedPart(file []byte) bool {
+	text := textfile.ToUTF8(file)
+	return bytes.Contains(text, []byte("-\x00-\x00-\x00")) ||
+		(!utf8.Valid(file) && garbledText.Match(text))
+}
+
+// hasBinaryData reports whether a PEM file has a part that is not text.
 func hasBinaryData(file []byte) bool {
 	// A crash can leave zeros in place of appended data.
 	if bytes.Contains(file, make([]byte, 16)) {
 		return true
 	}
-	// A comment in UTF-16 can have any byte, so look only for DER. This is how the object identifier
-	// of a common name, an organization or a country begins.
-	if bytes.Contains(file, []byte("-\x00-\x00-\x00")) {
-		return bytes.Contains(file, []byte{0x06, 0x03, 0x55, 0x04})
+	// This is how the object identifier of a common name, an organization or a country begins in DER.
+	if bytes.Contains(file, []byte{0x06, 0x03, 0x55, 0x04}) {
+		return true
 	}
 	// No text has these control characters, which include DER's tags for numbers and identifiers.
-	return bytes.ContainsAny(file, "\x01\x02\x03\x05\x06")
+	return bytes.ContainsAny(textfile.ToUTF8(file), "\x01\x02\x03\x05\x06")
 }
 
-// normalizePEM repairs changes by editors and `cat` that would hide a block from the PEM decoder,
-// such as other line endings or a missing newline. PEM is ASCII, so dropping all other bytes
-// removes byte order marks and decodes UTF-16.
-func normalizePEM(text []byte) []byte {
-	text = slices.DeleteFunc(slices.Clone(text), func(b byte) bool { return b == 0 || b >= 0x80 })
+// normalizePEM decodes a file, and repairs changes by editors and `cat` that would hide a block from
+// the PEM decoder, such as other line endings or a missing newline.
+func normalizePEM(file []byte) []byte {
+	// PEM is ASCII. Other bytes belong to comments, or to the byte order marks of joined files.
+	text := slices.DeleteFunc(textfile.ToUTF8(file), func(b byte) bool { return b >= utf8.RuneSelf })
 	return []byte(pemNewlineReplacer.Replace(string(text)))
+}
+
+// parseKeyPair returns the certificate chain and the private key in two PEM files.
+func parseKeyPair(chain, key []byte) (tls.Certificate, error) {
+	pair, err := tls.X509KeyPair(normalizePEM(chain), normalizePEM(key))
+	if err != nil && (hasUndecodedPart(chain) || hasUndecodedPart(key)) {
+		err = errPEMEncoding
+	}
+	return pair, err
 }
 
 var (

@@ -67,6 +67,8 @@ func TestRevocationFileIsReadWholeOrRefused(t *testing.T) {
 	for name, text := range map[string]string{
 		"comments":      comment + a + strings.Repeat("AB", 32) + "\n" + b + comment,
 		"UTF-16":        inUTF16(comment + a + b),
+		"joined UTF-16": inUTF16(a) + inUTF16(b),
+		"Latin-1":       "Issuer: CN=M\xfcller\n" + a + b,
 		"other blocks":  p.readFile("ca.crt") + a + p.readFile("a.key") + b,
 		"commented out": a + b + "# " + strings.ReplaceAll(a, "\n", "\n# "),
 		"no line ends":  "# ours" + strings.TrimSpace(a) + strings.TrimSpace(b),
@@ -77,6 +79,33 @@ func TestRevocationFileIsReadWholeOrRefused(t *testing.T) {
 		require.NoError(t, err, name)
 		require.Len(t, r.lists, 2, name)
 	}
+}
+
+func TestListInAnUndeclaredEncodingIsRefused(t *testing.T) {
+	t.Parallel()
+	a, b := newTestCA(t).revokeNew("a"), newTestCA(t).revokeNew("b")
+	for name, file := range map[string]string{
+		"no mark":         inUTF16(a)[2:],
+		"UTF-16 appended": a + inUTF16(b),
+		"UTF-8 appended":  inUTF16(a) + b,
+		"other order":     inUTF16(a) + "\xfe\xff\x00" + strings.Join(strings.Split(b, ""), "\x00"),
+	} {
+		_, err := parseRevocations([]byte(file))
+		require.ErrorIs(t, err, errPEMEncoding, name)
+	}
+}
+
+func TestCAOpensFromFilesWithAByteOrderMark(t *testing.T) {
+	t.Parallel()
+	p := newTestCA(t)
+	p.writeFile("ca.crt", "\ufeff"+p.readFile("ca.crt"))
+	p.writeFile("ca.key", inUTF16(p.readFile("ca.key")))
+	_, err := OpenAuthority(p.dir)
+	require.NoError(t, err)
+
+	p.writeFile("ca.key", p.readFile("ca.key")[2:])
+	_, err = OpenAuthority(p.dir)
+	require.ErrorIs(t, err, errPEMEncoding)
 }
 
 func TestRunningNodeKeepsTheFileThatADamagedOneWouldReplace(t *testing.T) {

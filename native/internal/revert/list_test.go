@@ -108,7 +108,7 @@ func TestRevisionsAreParsedAndMerged(t *testing.T) {
 	r, err := ParseRevisions("20-30, 7,8,25-26,31\n")
 	require.NoError(t, err)
 	require.Equal(t, "7-8,20-31", r.String())
-	r, err = ParseRevisions("\ufeff3\r\n\r\n5-6,9\r\n4\n")
+	r, err = ParseRevisions("3\r\n\r\n5-6,9\r\n4\n")
 	require.NoError(t, err)
 	require.Equal(t, "3-6,9", r.String())
 	for _, text := range []string{"1 2", "\n", "1,\n2"} {

@@ -32,10 +32,10 @@ func (s span) describe() string {
 type Revisions []span
 
 // ParseRevisions reads a list of revisions and spans, such as "7,10-20". The list may have several
-// lines, and begin with a byte order mark.
+// lines.
 func ParseRevisions(text string) (Revisions, error) {
 	var spans []span
-	lines := slices.DeleteFunc(strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n"),
+	lines := slices.DeleteFunc(strings.Split(text, "\n"),
 		func(line string) bool { return strings.TrimSpace(line) == "" })
 	for part := range strings.SplitSeq(strings.Join(lines, ","), ",") {
 		from, to, isSpan := strings.Cut(strings.TrimSpace(part), "-")

@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
-	"golang.org/x/text/encoding/unicode"
 )
 
 // Errors that ReadFragment returns.
@@ -34,10 +33,9 @@ var documentTagPattern = regexp.MustCompile(`(?i)^(!doctype|html|head|meta|title
 // fragmentNamePattern matches the attribute that marks the link in a saved page.
 var fragmentNamePattern = regexp.MustCompile(`(?i)\bname\s*=\s*["']?fragment\b`)
 
-// ReadFragment returns the fragment of the link in a file that [Page.HTML] or the page has saved,
-// in this or an earlier release. It looks only at the document's head, so file may be cut short.
-func ReadFragment(file []byte) (string, error) {
-	text := decode(file)
+// ReadFragment returns the fragment of the link in the text of a file that [Page.HTML] or the page
+// has saved. It looks only at the document's head, so the text may be cut short.
+func ReadFragment(text []byte) (string, error) {
 	firstTag := firstTagPattern.FindSubmatch(text)
 	if firstTag == nil {
 		return "", ErrNotHTML
@@ -60,22 +58,7 @@ func ReadFragment(file []byte) (string, error) {
 
 // LooksSaved reports whether a file has the mark of a saved page anywhere, even in a tag that is cut
 // short. If [ReadFragment] finds no link in such a file, the file is damaged.
-func LooksSaved(file []byte) bool { return fragmentNamePattern.Match(decode(file)) }
-
-// decode converts UTF-16, which PowerShell writes when it redirects output, to UTF-8. It rejects no
-// byte, because only a file's ASCII characters matter.
-func decode(file []byte) []byte {
-	encoding := unicode.UTF8BOM
-	switch {
-	case len(file) < 2:
-	case file[0] == 0xfe || file[0] == 0:
-		encoding = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	case file[0] == 0xff || file[1] == 0:
-		encoding = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	}
-	text, _ := encoding.NewDecoder().Bytes(file) // these decoders replace invalid bytes
-	return text
-}
+func LooksSaved(text []byte) bool { return fragmentNamePattern.Match(text) }
 
 // fragmentAttribute returns the content of the first meta element named "fragment" before the body.
 func fragmentAttribute(document io.Reader) (content string, found bool) {

@@ -41,6 +41,7 @@ func TestParserEnforcesSizeLimits(t *testing.T) {
 	require.Contains(t, firstError(t, "servers S1..S64\nclients C1\n"),
 		"declares 65 nodes; expected at most 64")
 	require.Contains(t, firstError(t, "title \xff"), "not UTF-8")
+	require.Contains(t, firstError(t, "t\x00i\x00t\x00"), "UTF-16 without a byte order mark")
 	require.Contains(t, firstError(t, "title a\u202eb"),
 		"1:8: the line contains an invisible character")
 }

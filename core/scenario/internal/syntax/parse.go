@@ -90,7 +90,7 @@ func (p *fileParser) sortedErrors() Errors {
 
 // read splits the text into lines and adds each one to the file.
 func (p *fileParser) read(text string) {
-	text, err := decodeToUTF8(text)
+	text, err := plainText(text)
 	lines := strings.Count(strings.TrimSuffix(text, "\n"), "\n") + 1
 	switch {
 	case err != nil:

@@ -24,7 +24,7 @@ type wrappedLineJoiner struct {
 // separately, each continuation gets an error with the topic "wrapped" instead. The other errors
 // mention wrapping where it is a possible cause.
 func explainWrappedLines(errs Errors, name, text string, v *Vocabulary) Errors {
-	text, err := decodeToUTF8(text)
+	text, err := plainText(text)
 	lines := strings.Split(text, "\n")
 	if err != nil || len(text) > MaxTextBytes || pastedTextError(lines) != nil {
 		return errs

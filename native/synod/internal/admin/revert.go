@@ -21,6 +21,7 @@ import (
 	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/revert"
 	"github.com/synodlab/synod/native/internal/safefile"
+	"github.com/synodlab/synod/native/internal/textfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
@@ -109,7 +110,7 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 
 	if text := f.revision; text != "unknown" && c.Flags().Changed("revision") {
 		if name, ok := strings.CutPrefix(text, "@"); ok {
-			content, err := os.ReadFile(name)
+			content, err := textfile.Read(name)
 			if err != nil {
 				return fmt.Errorf("--revision: %w", err)
 			}

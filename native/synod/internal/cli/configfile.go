@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/synodlab/synod/native/internal/textfile"
 )
 
 // configFileEntry is one entry of the --config file.
@@ -74,21 +75,21 @@ func readDocument(file string) (*yaml.Node, error) {
 		return nil, fmt.Errorf("--config: %w", err)
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, MaxSettings+1))
+	content, err := io.ReadAll(io.LimitReader(f, MaxSettings+1))
 	if err != nil {
 		return nil, fmt.Errorf("--config: %w", err)
 	}
 
-	if len(text) > MaxSettings {
+	if len(content) > MaxSettings {
 		return nil, fmt.Errorf("--config %s: the file must be at most 1 MiB", file)
 	}
-	if i := findInvalidUTF8(text); i >= 0 {
-		return nil, fmt.Errorf("%s:%d: invalid UTF-8; save the file with the UTF-8 encoding",
-			file, lineNumberAt(text, i))
+	text, err := textfile.Decode(file, content)
+	if err != nil {
+		return nil, err
 	}
 	if at := markdownFencePattern.FindIndex(text); at != nil {
 		return nil, fmt.Errorf("%s:%d: this line is a Markdown code fence; remove it", file,
-			lineNumberAt(text, at[0]))
+			textfile.LineAt(text, at[0]))
 	}
 
 	var top yaml.Node
@@ -107,32 +108,10 @@ func readDocument(file string) (*yaml.Node, error) {
 	return &top, nil
 }
 
-// lineNumberAt returns the number of the line that contains an offset.
-func lineNumberAt(text []byte, offset int) int {
-	return 1 + bytes.Count(text[:offset], []byte("\n"))
-}
-
 // markdownFencePattern matches the first or last line of a code block that was copied from
 // Markdown.
-var markdownFencePattern = regexp.MustCompile("(?m)^\ufeff?[ \t]*(```|~~~)")
+var markdownFencePattern = regexp.MustCompile("(?m)^[ \t]*(```|~~~)")
 
 // nonBreakingSpacePattern matches non-breaking spaces after a key, as in text copied from a web
 // page or a word processor.
 var nonBreakingSpacePattern = regexp.MustCompile(`(?m)^([\w-]+:)\x{a0}+`)
-
-// findInvalidUTF8 returns the offset of the first byte that is not valid UTF-8, or -1. It also
-// returns -1 for UTF-16 with a byte order mark, which Windows writes and the YAML parser
-// understands.
-func findInvalidUTF8(text []byte) int {
-	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
-		return -1
-	}
-	for i := 0; i < len(text); {
-		r, size := utf8.DecodeRune(text[i:])
-		if r == utf8.RuneError && size == 1 {
-			return i
-		}
-		i += size
-	}
-	return -1
-}

@@ -101,6 +101,10 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 				c.Flag(name).Changed = false
 			}
 		}
+		if err := decodeCertFiles(&f.connection.CertFiles); err != nil {
+			fmt.Fprintln(c.ErrOrStderr(), "synod:", err)
+			os.Exit(cobrautl.ExitBadArgs)
+		}
 
 		etcdctlEndpoints.Store(&list)
 		return list

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -20,9 +21,6 @@ import (
 // maxLineBytes exceeds the longest password, and lets two lines fit into any pipe.
 const maxLineBytes = 1024
 
-// byteOrderMark begins a file that Windows has saved as "UTF-8 with BOM".
-const byteOrderMark = "\ufeff"
-
 var (
 	errEmptyPassword = errors.New(
 		"the first line of standard input is empty; put the new password there")
@@ -30,16 +28,16 @@ var (
 		"the new password begins or ends with white space, which would be dropped; remove it")
 	errSplitPassword = errors.New(
 		"with --interactive=false, the new password must be one word in UTF-8; for a passphrase, leave out that flag, and enter it twice")
-	errOnlyByteOrderMark = errors.New(
-		"nothing was changed: the new password has only a byte order mark; check the file that it came from")
+	errMarkedPassword = errors.New(
+		"the new password begins with a byte order mark, which nobody could type; save its file as UTF-8 without a BOM")
 	errLongLine = errors.New("a line of standard input is too long for a password")
 )
 
 // checkNewPassword reads and checks the new password that a command expects on standard input, if
 // any. It then replaces os.Stdin with a copy of the lines that etcdctl will read.
 func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
-	if err := cleanPasswordArgument(c, args); err != nil {
-		return err
+	if beginsWithMark(passwordArgument(c, args)) {
+		return fmt.Errorf("nothing was changed: %w", errMarkedPassword)
 	}
 
 	prompts, _ := c.Flags().GetBool("interactive")
@@ -49,7 +47,6 @@ func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
 	}
 
 	password, err := readLine(os.Stdin)
-	password = dropByteOrderMark(c, password)
 	if err == nil {
 		err = checkPassword(password, prompts)
 	}
@@ -63,7 +60,7 @@ func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		lines += strings.TrimPrefix(confirmation, byteOrderMark) + "\n" // it may be the same file
+		lines += confirmation + "\n"
 	}
 	if err := f.readLoginPassword(c.Flags()); err != nil {
 		return err
@@ -71,8 +68,7 @@ func (f *ctlFlags) checkNewPassword(c *cobra.Command, args []string) error {
 	return replaceStdin(lines)
 }
 
-// readLoginPassword takes the password of --user from standard input, unless it is known. A byte
-// order mark stays, because an earlier release may have stored the password with it.
+// readLoginPassword takes the password of --user from standard input, unless it is known.
 func (f *ctlFlags) readLoginPassword(flags *pflag.FlagSet) error {
 	name, password := f.connection.UserAndPassword()
 	if name == "" || password != "" || strings.Contains(f.connection.User, ":") {
@@ -85,40 +81,21 @@ func (f *ctlFlags) readLoginPassword(flags *pflag.FlagSet) error {
 	return flags.Set("password", password)
 }
 
-// cleanPasswordArgument drops a byte order mark from a new password on the command line, as in
-// `user add "ann:$(cat FILE)"`. It changes the flag or args[0].
-func cleanPasswordArgument(c *cobra.Command, args []string) error {
+// passwordArgument returns the new password on the command line, as in
+// `user add "ann:$(cat FILE)"`, or "" if there is none.
+func passwordArgument(c *cobra.Command, args []string) string {
 	flag := c.Flags().Lookup("new-user-password")
 	if flag == nil || len(args) != 1 {
-		return nil
+		return ""
 	}
-
-	password := flag.Value.String()
-	name := args[0]
-	inFlag := password != ""
-	if !inFlag {
-		name, password, _ = strings.Cut(args[0], ":")
-	}
-	switch {
-	case !strings.HasPrefix(password, byteOrderMark):
-		return nil
-	case password == byteOrderMark:
-		return errOnlyByteOrderMark
-	case inFlag:
-		return flag.Value.Set(dropByteOrderMark(c, password))
-	}
-	args[0] = name + ":" + dropByteOrderMark(c, password)
-	return nil
+	_, afterName, _ := strings.Cut(args[0], ":")
+	return cmp.Or(flag.Value.String(), afterName)
 }
 
-// dropByteOrderMark returns a new password without the invisible mark, which nobody could type.
-func dropByteOrderMark(c *cobra.Command, password string) string {
-	password, found := strings.CutPrefix(password, byteOrderMark)
-	if found {
-		fmt.Fprintln(c.ErrOrStderr(),
-			"synod: warning: the new password began with a byte order mark, which was dropped; log in without it, and save its file as UTF-8 without a BOM")
-	}
-	return password
+// beginsWithMark reports whether a password begins with the byte order mark of UTF-8 or UTF-16.
+func beginsWithMark(password string) bool {
+	return strings.HasPrefix(password, "\ufeff") ||
+		strings.HasPrefix(password, "\xff\xfe") || strings.HasPrefix(password, "\xfe\xff")
 }
 
 // readsNewPassword reports whether a command takes a user's new password from standard input.
@@ -139,6 +116,8 @@ func checkPassword(line string, prompts bool) error {
 	switch trimmed := strings.TrimSpace(line); {
 	case trimmed == "":
 		return errEmptyPassword
+	case beginsWithMark(line):
+		return errMarkedPassword
 	case trimmed != line:
 		return errPaddedPassword
 	case !prompts && (strings.ContainsFunc(line, unicode.IsSpace) || !utf8.ValidString(line)):

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/internal/textfile"
 	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/links"
@@ -77,7 +79,7 @@ func scenarioInputFromLink(text string) (scenarioInput, error) {
 }
 
 // scenarioInputFromWebPage returns the content of the link in a web page. head is the start of the
-// file. The error is webpage.ErrNotHTML for a file of another kind.
+// decoded file. The error is webpage.ErrNotHTML for a file of another kind.
 func scenarioInputFromWebPage(name string, head []byte) (scenarioInput, error) {
 	fragment, err := webpage.ReadFragment(head)
 	// Another page, such as a saved mail, may contain a link. The remains of a damaged page do not count.
@@ -100,20 +102,15 @@ func scenarioInputFromWebPage(name string, head []byte) (scenarioInput, error) {
 // readScenarioInput reads a scenario, a trace, or a link or saved page with either from r.
 func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxScenarioInputBytes+1))
-	if err == nil && links.IsTrace(string(b)) {
-		rest, err := io.ReadAll(io.LimitReader(r, maxTraceBytes))
-		if len(b)+len(rest) > maxTraceBytes {
-			err = errors.New("the trace is longer than 256 MiB")
-		}
-		text := decodeIfUTF16(append(b, rest...))
-		return scenarioInput{name: name, text: text, isTrace: true}, err
-	}
-
 	if err != nil {
 		return scenarioInput{}, err
 	}
 
-	if s, err := scenarioInputFromWebPage(name, b); !errors.Is(err, webpage.ErrNotHTML) {
+	head := textfile.ToUTF8(b)
+	if links.IsTrace(string(head)) {
+		return readTraceInput(name, io.MultiReader(bytes.NewReader(b), r))
+	}
+	if s, err := scenarioInputFromWebPage(name, head); !errors.Is(err, webpage.ErrNotHTML) {
 		// The rest is not needed, but a command that writes it into a pipe must be able to finish.
 		_, _ = io.CopyN(io.Discard, r, maxTraceBytes)
 		return s, err
@@ -123,10 +120,14 @@ func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 			errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
 	}
 
-	text, err := scenario.Decode(string(b))
+	text, err := scenario.Decode(string(head))
 	var place *scenario.Error
 	if errors.As(err, &place) {
 		place.File = name
+	}
+	// The language's errors come first, because they have a column, but it cannot see broken UTF-16.
+	if err == nil {
+		_, err = textfile.Decode(name, b)
 	}
 
 	if err == nil && links.Holds(text) {

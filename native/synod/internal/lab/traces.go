@@ -2,36 +2,44 @@ package lab
 
 import (
 	"bufio"
-	"encoding/binary"
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
-	"unicode/utf16"
 
 	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/textfile"
 	"github.com/synodlab/synod/native/internal/webpage"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/links"
 )
 
-// decodeIfUTF16 decodes a file that begins with a UTF-16 byte order mark, as PowerShell writes it.
-// It returns any other file unchanged.
-func decodeIfUTF16(b []byte) string {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(b) >= 2 && order.Uint16(b) == 0xfeff {
-			units := make([]uint16, len(b)/2-1)
-			for i := range units {
-				units[i] = order.Uint16(b[2+2*i:])
-			}
-			return string(utf16.Decode(units))
-		}
+// readTraceInput reads a whole trace file.
+func readTraceInput(name string, file io.Reader) (scenarioInput, error) {
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), maxTraceBytes+1))
+	if err != nil {
+		return scenarioInput{}, err
 	}
-	return string(b)
+	if len(text) > maxTraceBytes {
+		return scenarioInput{}, errors.New("the trace is longer than 256 MiB")
+	}
+
+	// A trace that was cut short may end inside a character. The parser skips that last line.
+	checked := text
+	if end := bytes.LastIndexByte(text, '\n'); end >= 0 && !json.Valid(text[end:]) {
+		checked = text[:end]
+	}
+	if err := textfile.Check(name, checked); err != nil {
+		return scenarioInput{}, err
+	}
+	return scenarioInput{name: name, text: string(text), isTrace: true}, nil
 }
 
 func readTrace(lines []byte) *trace.Reader {

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -85,7 +86,7 @@ func (f *commandFlags) validate() error {
 			"--listen %s is open to other machines without TLS; set --cert-file and --key-file, or pass --insecure",
 			f.listenAddr)
 	}
-	if _, err := readSecret(f.secretFile); err != nil {
+	if _, err := base.ReadWitnessSecret(f.secretFile); err != nil {
 		return err
 	}
 	return cli.CheckNewPath(f.dataDir)

@@ -12,7 +12,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -25,11 +24,12 @@ import (
 	"github.com/synodlab/synod/core/witness"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/datafile"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/wire"
 )
 
 // These limits are the same as in the Cloudflare Worker that hosts a witness.
-const minSecretBytes, maxRequestBytes = 16, 4 << 20
+const maxRequestBytes = 4 << 20
 
 var witnessNamePattern = regexp.MustCompile(`^[\w.-]{1,64}$`)
 
@@ -87,19 +87,10 @@ func openServer(dir, secretFile string, log *slog.Logger) (*server, error) {
 
 func (s *server) close() error { return errors.Join(s.db.Close(), s.dirLock.Close()) }
 
-func readSecret(file string) (string, error) {
-	text, err := os.ReadFile(file)
-	secret := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
-	if err == nil && len(secret) < minSecretBytes {
-		err = fmt.Errorf("%s: the secret must have at least %d characters", file, minSecretBytes)
-	}
-	return secret, err
-}
-
 // ServeHTTP serves the requests of one connection. It rereads the secret for each connection, so
 // that the secret can be changed without a restart.
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	secret, err := readSecret(s.secretFile)
+	secret, err := base.ReadWitnessSecret(s.secretFile)
 	given := sha256.Sum256([]byte(r.Header.Get("Authorization")))
 	want := sha256.Sum256([]byte("Bearer " + secret))
 	name := strings.TrimPrefix(r.URL.Path, "/")
