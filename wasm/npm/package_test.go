@@ -75,7 +75,7 @@ func TestTypeScriptDeclarationsAcceptTheTestSuiteAndCLIOutput(t *testing.T) {
 	}
 	write(t, dir, "verdicts.ts", text)
 	run(t, dir, tsc, "--noEmit", "--strict", "--module", "nodenext", "--target", "es2023",
-		"suite.ts", "subclasses.ts", "verdicts.ts")
+		"suite.ts", "subclasses.ts", "stubs.ts", "verdicts.ts")
 }
 
 func TestPackageWorksInWorkerd(t *testing.T) {

@@ -12,7 +12,14 @@ export {
   goMachine,
   goWorker,
   group,
+  listen,
+  ReplicaOf,
   ReplicaStatus,
+  replicate,
+  Stub,
+  StubOptions,
+  stub,
+  toBackup,
   UnavailableError,
 } from "./synod.js";
 

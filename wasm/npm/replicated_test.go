@@ -30,7 +30,8 @@ const config :Workerd.Config = (
   services = [(name = "storage", disk = (path = "storage", writable = true)),
     (name = "main", worker = (compatibilityDate = "2026-04-01",
       modules = [(name = "main.js", esModule = embed "main.js")%s],
-      bindings = [(name = "%s", durableObjectNamespace = "Locks")],
+      bindings = [(name = "%s", durableObjectNamespace = "Locks"),
+        (name = "CF_VERSION_METADATA", json = %q)],
       durableObjectNamespaces = [(className = "Locks", uniqueKey = "locks", enableSql = true)],
       durableObjectStorage = (localDisk = "storage")))],
   v8Flags = %q,
@@ -65,7 +66,10 @@ func (d *durableHost) deploy(script string) {
 	for _, name := range programs {
 		modules += fmt.Sprintf(", (name = %q, wasm = embed %[1]q)", name)
 	}
-	write(d.t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, modules, d.binding, d.v8Flags))
+	// Like wrangler, this gives each deploy a new version.
+	version := fmt.Sprintf(`{"id": "%d", "tag": "", "timestamp": ""}`, rand.Int64())
+	write(d.t, d.dir, "config.capnp",
+		fmt.Sprintf(durableConfig, modules, d.binding, version, d.v8Flags))
 	d.start()
 }
 

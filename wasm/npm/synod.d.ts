@@ -3,6 +3,7 @@
 
 export { goMachine, goWorker } from "./go.js";
 export * from "./group.js";
+export { listen, ReplicaOf, replicate, Stub, StubOptions, stub, toBackup } from "./object.js";
 export * from "./replica.js";
 
 /**

@@ -35,7 +35,7 @@ const LOCATION: Rule = [
   `a location hint (${REGIONS.join(", ")})`,
   (v) => typeof v === "string" && REGIONS.includes(v.replace(/-[a-z]{1,8}$/, "")),
 ];
-const OPTIONS: Record<keyof api.GroupOptions, Rule> = {
+export const OPTIONS: Record<keyof api.GroupOptions, Rule> = {
   locations: [
     "three location hints",
     (v) => Array.isArray(v) && v.length === NODES.length && v.every(STRING[1]),

@@ -24,6 +24,10 @@
 
 export { goMachine } from "../go/machine";
 export { goWorker } from "../go/worker";
+export { toBackup } from "../object/backup";
+export { listen } from "../object/listen";
+export { replicate } from "../object/replicate";
+export { stub } from "../object/stub";
 export { group } from "./client";
 export { GroupError, UnavailableError } from "./errors";
 export { Replicated } from "./object";

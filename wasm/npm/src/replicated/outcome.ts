@@ -59,7 +59,7 @@ export function unwrapJson(parcel: Parcel, warn: (problem: string) => void): unk
  * JsonOutcome. It is encoded at once, so that later changes to the state cannot alter it.
  */
 export type Outcome = string;
-const EXACT = "=";
+export const EXACT = "=";
 
 interface JsonOutcome {
   result?: unknown;

@@ -4,7 +4,7 @@ import { check } from "../argument";
 import { encode } from "./codec";
 
 /** The latest time of a timer, which is in the year 2160. Alarms have a limited range. */
-const MAX_TIME = 6e12;
+export const MAX_TIME = 6e12;
 
 /** A list of timers is sorted by time, and then by the order in which they were scheduled. */
 export type Timer = [time: number, encodedCommand: string];

@@ -107,8 +107,12 @@ export function replaceGlobals(network: Network, random: Random, logs: string[])
   function WebSocketPair() {
     return Socket.pair(network);
   }
+  function WebSocketRequestResponsePair(request: string, response: string) {
+    return { request, response };
+  }
   const log = (...parts: unknown[]) => logs.push(format(...parts));
   replace(globalThis, { ...virtualTime(network.scheduler), Response: Message, WebSocketPair });
+  replace(globalThis, { WebSocketRequestResponsePair });
   replace(performance, { now: () => network.scheduler.now });
   replace(Math, { random: () => random.fraction() });
   replace(crypto, seededCrypto(random));

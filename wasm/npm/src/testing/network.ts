@@ -84,13 +84,21 @@ export class Network {
   }
 }
 
-type SocketEvent = { type: "message"; data: ArrayBuffer } | { type: "close" };
+export type SocketEvent = { type: "message"; data: ArrayBuffer | string } | { type: "close" };
+
+/** The runtime's part in a hibernatable WebSocket. */
+export interface Keeper {
+  output(send: () => void): void;
+  receive(socket: Socket, event: SocketEvent): void;
+}
 
 /** One end of a WebSocket. Like TCP, it delivers in order, and stalls while its link is cut. */
 export class Socket {
   #peer: Socket = this;
   #owner: Actor | undefined;
   #closed = false;
+  /** The object that keeps this end open while it hibernates. */
+  #keeper: Keeper | undefined;
   #listeners: [type: string, listener: (event: SocketEvent) => void][] = [];
   /** The events on their way to the peer, each with its earliest time of arrival. */
   #inFlight: { event: SocketEvent; at: number }[] = [];
@@ -117,24 +125,33 @@ export class Socket {
     for (const event of this.#early.splice(0)) this.#receive(event);
   }
 
+  acceptHibernatable(keeper: Keeper): void {
+    this.#keeper = keeper;
+  }
+
   addEventListener(type: string, listener: (event: SocketEvent) => void): void {
     this.#listeners.push([type, listener]);
   }
 
-  send(bytes: Uint8Array): void {
-    if (this.#closed || !this.#owner) throw new TypeError("the WebSocket is not open");
-    if (bytes.length > MAX_MESSAGE_BYTES) return this.sever();
+  send(message: Uint8Array | string): void {
+    const sender = this.#owner ?? this.#keeper;
+    if (this.#closed || !sender) throw new TypeError("the WebSocket is not open");
+    if (message.length > MAX_MESSAGE_BYTES) return this.sever();
     this.network.stats.messages++;
-    this.network.stats.bytes += bytes.length;
-    const data = new Uint8Array(bytes).buffer;
-    this.#owner.output(() => this.#transmit({ type: "message", data }, data.byteLength));
+    this.network.stats.bytes += message.length;
+    const data = typeof message === "string" ? message : new Uint8Array(message).buffer;
+    sender.output(() => this.#transmit({ type: "message", data }, message.length));
   }
 
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#owner?.connections.delete(this);
-    this.#owner?.output(() => this.#transmit({ type: "close" }, 0));
+    (this.#owner ?? this.#keeper)?.output(() => this.#transmit({ type: "close" }, 0));
+  }
+
+  get isOpen(): boolean {
+    return !this.#closed;
   }
 
   /** Breaks the connection at this end. Messages that have already left may still arrive. */
@@ -170,7 +187,8 @@ export class Socket {
       for (const [type, listener] of this.#listeners) if (type === event.type) listener(event);
       if (event.type === "close") this.#owner!.connections.delete(this);
     };
-    if (this.#owner) this.network.scheduler.after(0, dispatch, this.#owner);
+    if (this.#keeper) this.#keeper.receive(this, event);
+    else if (this.#owner) this.network.scheduler.after(0, dispatch, this.#owner);
     else this.#early.push(event);
   }
 }

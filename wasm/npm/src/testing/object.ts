@@ -2,6 +2,7 @@
 
 import { copyValue, Database } from "./database";
 import type { Message } from "./globals";
+import { Hibernation } from "./hibernation";
 import type { Platform } from "./platform";
 import { Actor, EPOCH, type Host, type Task } from "./scheduler";
 
@@ -53,6 +54,7 @@ export class SimulatedObject implements Host {
   failure: Error | undefined;
   locationHint: string | undefined;
   requests = 0;
+  readonly hibernation = new Hibernation(this);
   #alarmTask: Task | undefined;
 
   constructor(
@@ -66,11 +68,13 @@ export class SimulatedObject implements Host {
   /** Stops the instance. If that happens silently, its peers and callers just get no answers. */
   evict({ silently = false } = {}): void {
     this.instance?.stop(silently);
+    this.hibernation.end(silently);
   }
 
   /** Sends later requests to a new instance. The old one runs on until it tries to write. */
   replace(): void {
     this.instance = undefined;
+    this.hibernation.end(true);
   }
 
   wipe(): void {
@@ -114,6 +118,7 @@ export class Instance extends Actor {
   /** The object that the class's constructor returned. */
   app: object | undefined;
   #code: Code;
+  #env: object;
   /** The storage as this instance sees it, including the writes that are not durable yet. */
   #database: Database;
   #pending: Transaction[] = [];
@@ -128,6 +133,7 @@ export class Instance extends Actor {
   ) {
     super(object);
     this.#code = object.code;
+    this.#env = platform.envOf(object.code);
     this.#database = object.database.clone();
     platform.stats.starts++;
     platform.scheduler.after(HIBERNATE_MS, () => this.#hibernate());
@@ -141,7 +147,7 @@ export class Instance extends Actor {
     };
     const gate = (result: T | Error) => this.output(() => end(result));
     const start = async () => {
-      this.app ??= new this.#code(this.#context() as never, this.platform.env as never);
+      this.app ??= new this.#code(this.#context() as never, this.#env as never);
       return call(this.app as Handlers);
     };
     this.connections.add(request);
@@ -212,7 +218,9 @@ export class Instance extends Actor {
       abort: (reason: string) => {
         this.platform.aborts.push(reason);
         this.stop();
+        object.hibernation.end(false);
       },
+      ...object.hibernation.methods(),
       storage: {
         sql: { exec: (query: string, ...values: unknown[]) => this.#exec(query, values) },
         setAlarm: async (time: number) => this.#write(() => object.setAlarm(time)),

@@ -36,6 +36,7 @@ export class Platform {
   /** Returns how long an object's next transaction takes to become durable. */
   commitMs = (_object: string) => 1;
   #objects = new Map<string, SimulatedObject>();
+  #versions = new Map<Code, string>();
 
   private constructor(
     readonly random: Random,
@@ -63,6 +64,13 @@ export class Platform {
     const object = this.#objects.get(id.host) ?? new SimulatedObject(this, id);
     this.#objects.set(object.name, object);
     return object;
+  }
+
+  /** Returns the bindings of the Worker version that has this class. */
+  envOf(code: Code): object {
+    const id = this.#versions.get(code) ?? `version ${this.#versions.size + 1}`;
+    this.#versions.set(code, id);
+    return { CF_VERSION_METADATA: { id, tag: "", timestamp: "" }, ...this.env };
   }
 
   objects(): SimulatedObject[] {

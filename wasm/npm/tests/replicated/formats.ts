@@ -8,10 +8,8 @@
 // snapshot nor the initial state.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { gunzipSync } from "node:zlib";
-import { Store } from "../../src/replicated/store";
 import { add, type Rig, scenario, V0, V1 } from "./fixtures";
+import { loadStorage, read } from "./stored";
 
 const ITEMS = [
   new Map([[1n, new Set([new Date(1)])]]),
@@ -19,32 +17,11 @@ const ITEMS = [
   { $: Number.NaN },
 ];
 
-type Row = [object: string, table: string, key: string | number, value: string];
-
-function read(name: string): Buffer {
-  return readFileSync(`${process.argv[2]}/${name}`);
-}
-
 async function verify(rig: Rig): Promise<void> {
   await rig.expect(ITEMS);
   assert.equal(await rig.group.propose(add(ITEMS[0]), { key: "k" }), 1);
   await rig.platform.sleep(3_600_000);
   await rig.expect([...ITEMS, "late"]);
-}
-
-async function loadStorage({ platform }: Rig, file: string): Promise<void> {
-  const rows: Row[] = JSON.parse(gunzipSync(read(file)).toString());
-  for (const [name, table, key, value] of rows) {
-    const { database } = platform.object(name);
-    const exec = (query: string, ...values: unknown[]) => {
-      const selected = database.exec(query, ...values);
-      return { toArray: () => selected };
-    };
-    new Store({ exec }); // creates the tables
-    const content = table === "synod_facts" ? value : Buffer.from(value, "base64");
-    exec(`REPLACE INTO ${table} VALUES (?, ?)`, key, content);
-  }
-  await platform.sleep(60_000);
 }
 
 scenario("storage in format 2 can be opened, and its digests match", V1, async (rig) => {

@@ -1,0 +1,101 @@
+// Ordinary Durable Object classes, replicated. synod.d.ts exports these declarations.
+
+import type { GroupOptions } from "./group.js";
+
+// @ts-ignore: the namespace exists only in a project with the types of Workers
+type Brand = Rpc.DurableObjectBranded;
+
+declare const PLAIN: unique symbol;
+
+/** The object that holds one replica of the class `T`. Its own stub has none of T's methods. */
+export type ReplicaOf<T> = (unknown extends Brand ? object : Brand) & {
+  readonly [PLAIN]: T;
+  fetch(request: Request): Promise<Response>;
+};
+
+/**
+ * Returns a class that keeps the storage of `Class` in three Durable Objects. Export an empty
+ * subclass of it, bind that with SQLite storage, add a binding for version metadata, and call it
+ * through `stub`. Operate it through `group`.
+ *
+ * `Class` behaves as it does unwrapped, or fails with an error that says what to change. It may use
+ * synchronous methods, `ctx.storage.kv`, `transactionSync`, `setAlarm`, `deleteAlarm`, `ctx.id`,
+ * variables in `env`, and fields as a cache. A call that uses anything else of `ctx`, a binding,
+ * `fetch` or a timer fails and changes nothing, even if the method catches the error. A class with
+ * an async method, or with a handler for requests or WebSockets, is refused at once.
+ *
+ * One call's writes may have 2 MiB, and the state 10 MiB. A result may have 2 MiB, or 16 MiB if the
+ * call has no key and writes nothing. Past a limit, the call throws a RangeError and changes nothing.
+ *
+ * An alarm that throws appears in `status()`. It runs again after 2 s, and then after twice as long
+ * each time, up to an hour, until it succeeds or is replaced.
+ */
+export function replicate<T extends object>(
+  Class: new (ctx: never, env: never) => T,
+): new (
+  ctx: object,
+  env: object,
+) => ReplicaOf<T>;
+
+type Reserved = "alarm" | "fetch" | "connect" | `webSocket${"Message" | "Close" | "Error"}`;
+
+/** The methods of the class `T`, as a caller sees them. */
+export type Stub<T> = {
+  readonly [Name in Exclude<keyof T & string, Reserved | "then" | "toJSON"> as T[Name] extends (
+    ...args: never
+  ) => unknown
+    ? Name
+    : never]: T[Name] extends (...args: infer Args) => infer Result
+    ? (...args: Args) => Promise<Result>
+    : never;
+};
+
+/** The class in a binding's type, as `wrangler types` declares it. */
+// @ts-ignore: the type exists only in a project with the types of Workers
+type Bound<Namespace> = Namespace extends DurableObjectNamespace<infer T> ? T : unknown;
+type Plain<T> = T extends { readonly [PLAIN]: infer Class } ? Class : T;
+
+export interface StubOptions extends GroupOptions {
+  /**
+   * An idempotency key of up to 256 characters. For ten minutes, the same call with the same key
+   * gets the first result or error, without running the method. Another call with it is a TypeError.
+   */
+  key?: string | undefined;
+}
+
+/**
+ * Returns the methods of the group that has this name in the namespace. Each call takes effect once,
+ * and sees every call that was answered before it began. Its method may run more than once, but only
+ * one run's writes and result count. Arguments may have 64 KiB.
+ *
+ * The stub's type comes from the binding's. If that does not name the class, write `stub<Seats>(…)`.
+ */
+export function stub<T = never, Namespace extends object = object>(
+  namespace: Namespace,
+  name: string,
+  options?: StubOptions,
+): Stub<Plain<[T] extends [never] ? Bound<Namespace> : T>>;
+
+/**
+ * Answers a browser's request for a WebSocket that follows a group. Call it in a Worker's fetch
+ * handler, after you have decided that this browser may listen. Any other request gets status 426.
+ *
+ * The socket gets the text "changed" at once, and again after calls or alarms have changed a key.
+ * Several changes may share one notice. It gets "pong" if it sends "ping", and nothing else. When it
+ * could miss a change, it closes with code 1012, and the browser should connect again.
+ */
+export function listen(
+  namespace: object,
+  name: string,
+  request: { headers: { get(name: string): string | null } },
+  options?: GroupOptions,
+): Promise<Response>;
+
+/**
+ * Returns a backup for `import` that holds these keys, such as those of a plain object's
+ * `ctx.storage.kv.list()`, and the time from its `getAlarm()`.
+ */
+export function toBackup(
+  entries: Iterable<readonly [key: string, value: unknown]>,
+  options?: { alarm?: number | null | undefined },
+): string;

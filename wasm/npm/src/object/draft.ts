@@ -1,0 +1,73 @@
+// The state as the leader's calls see it: the table, overlaid with writes that are not chosen yet.
+
+import { type Alarm, storedBytes, type Write } from "./format";
+import { precedes, SortedMap } from "./sorted";
+import type { Table } from "./table";
+
+export class Draft {
+  alarm: Alarm | null;
+  bytes: number;
+  private overlay = new SortedMap<Write>();
+  /** For each write of the running call, the text and the part of the overlay that it replaced. */
+  private journal: [key: string, text: string | null, write: Write | undefined][] = [];
+
+  constructor(private table: Table) {
+    this.alarm = table.alarm;
+    this.bytes = table.bytes;
+  }
+
+  get(key: string): string | null {
+    const write = this.overlay.get(key);
+    return write ? write[1] : (this.table.texts.get(key) ?? null);
+  }
+
+  set(key: string, text: string | null): void {
+    const old = this.get(key);
+    this.journal.push([key, old, this.overlay.get(key)]);
+    this.overlay.set(key, [key, text]);
+    this.bytes += storedBytes(key, text) - storedBytes(key, old);
+  }
+
+  /** Returns the first or last key from `start` to just before `end`. It may have been deleted. */
+  seek(start: string, end: string, reverse: boolean): string | undefined {
+    const [a, b] = [this.table.texts, this.overlay]
+      .map((map) => (reverse ? map.lastBefore(end) : map.firstFrom(start)))
+      .filter((key) => key !== undefined && !precedes(key, start) && precedes(key, end));
+    return b === undefined || precedes(a!, b) !== reverse ? a : b;
+  }
+
+  /** Returns a function that undoes all later changes of the running call. */
+  savepoint(): () => void {
+    const { alarm, bytes } = this;
+    const { length } = this.journal;
+    return () => {
+      for (const [key, , write] of this.journal.splice(length).reverse())
+        this.overlay.set(key, write);
+      this.alarm = alarm;
+      this.bytes = bytes;
+    };
+  }
+
+  /** Returns the running call's writes, without those that leave a value as it was. */
+  netWrites(): Write[] {
+    const writes: Write[] = [];
+    const seen = new Set<string>();
+    for (const [key, text, write] of this.journal) {
+      if (seen.has(key)) continue;
+      seen.add(key);
+      if (this.get(key) === text) this.overlay.set(key, write);
+      else writes.push(this.overlay.get(key)!);
+    }
+    return writes;
+  }
+
+  endCall(): void {
+    this.journal = [];
+  }
+
+  /** Forgets writes that the table now has, unless a later call has replaced them. */
+  release(writes: Write[]): void {
+    for (const write of writes)
+      if (this.overlay.get(write[0]) === write) this.overlay.set(write[0], undefined);
+  }
+}

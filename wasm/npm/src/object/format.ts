@@ -1,0 +1,76 @@
+// The stored format: the commands in the log, and the state in a snapshot or a backup. Values are
+// in the exact encoding of ../replicated/codec.ts. Its version is that of the class which
+// `replicate` returns, so an older package halts at a newer format, and keeps the data.
+
+import { toBytes } from "../replicated/parts";
+
+export const FORMAT_VERSION = 1;
+export const MAX_WRITE_BYTES = 2 << 20;
+export const MAX_STATE_BYTES = 10 << 20;
+/** A piece fits in an entry even if each character takes three bytes. */
+const PIECE_CHARACTERS = 20_000;
+
+/** A text of null deletes the key. */
+export type Write = [key: string, text: string | null];
+
+export interface Alarm {
+  at: number;
+  retries: number;
+  /** Why the handler has failed the last time. */
+  error?: string;
+}
+
+/** The result of one run of a call. It counts only if the state's head is still `base`. */
+export interface Effect {
+  base: number;
+  /** A random number, which identifies the state after this effect. */
+  head: number;
+  /** The Worker version that ran the call, unless the state names it already. */
+  build?: string;
+  writes: Write[];
+  /** It is missing if the call has left the alarm alone. */
+  alarm?: Alarm | null;
+  /** The call's Outcome, or a ticket; see answers.ts. */
+  outcome: string;
+}
+
+/** A part of the JSON of a large effect, which counts when all its pieces have arrived in order. */
+export interface Piece {
+  of: number;
+  index: number;
+  last: boolean;
+  text: string;
+}
+
+export interface Saved {
+  head: number;
+  build: string | null;
+  /** The number of effects that have written a key. */
+  changes: number;
+  alarm: Alarm | null;
+  /** The pieces so far of an effect that is not complete. */
+  pieces: Piece[];
+  keys: string[];
+  values: string[];
+}
+
+export function byteLength(text: string): number {
+  return /[\u0080-\uffff]/.test(text) ? toBytes(text).length : text.length;
+}
+
+/** Returns how much a key adds to the size of the state. */
+export function storedBytes(key: string, text: string | null): number {
+  return text === null ? 0 : byteLength(key) + byteLength(text);
+}
+
+/** Returns the commands of the entries that carry an effect. */
+export function toCommands(effect: Effect): string[] {
+  const whole = JSON.stringify(effect);
+  if (whole.length <= PIECE_CHARACTERS) return [whole];
+  const count = Math.ceil(whole.length / PIECE_CHARACTERS);
+  return Array.from({ length: count }, (_, index) => {
+    const text = whole.slice(index * PIECE_CHARACTERS, (index + 1) * PIECE_CHARACTERS);
+    const piece: Piece = { of: effect.head, index, last: index === count - 1, text };
+    return JSON.stringify(piece);
+  });
+}

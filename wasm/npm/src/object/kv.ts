@@ -1,0 +1,107 @@
+// The `ctx.storage.kv` of a replicated class. It converts arguments and words errors as workerd does.
+
+import { decode } from "../replicated/codec";
+import { checkRunning, encodeValue, refuse } from "./confine";
+import type { Draft } from "./draft";
+import { HIGHEST, precedes } from "./sorted";
+
+type ListOptions = Partial<
+  Record<"start" | "startAfter" | "end" | "prefix" | "reverse" | "limit", unknown>
+>;
+
+/** Gives an iterator the runtime's helpers. A generator would differ, because `break` ends it. */
+const ITERATOR: object = Object.getPrototypeOf(Object.getPrototypeOf([].values()));
+
+export function toKey(value: unknown): string {
+  const key = `${value}`;
+  if (/\p{Cs}/u.test(key)) refuse("a key with a lone surrogate", "call toWellFormed() on it");
+  return key;
+}
+
+function toLimit(value: unknown): number {
+  if (value === undefined) return Number.POSITIVE_INFINITY;
+  const limit = Math.trunc(Number(value));
+  if (!Number.isFinite(limit) || limit <= 0) throw new TypeError("List limit must be positive.");
+  if (limit >= 2 ** 31) throw new TypeError("List limit is out of range.");
+  return limit;
+}
+
+/** Returns the lowest key that a list may include, and the lowest that is too high for it. */
+function toRange({ start, startAfter, end, prefix = "" }: ListOptions): [string, string] {
+  if (start !== undefined && startAfter !== undefined)
+    throw new TypeError("list() cannot be called with both start and startAfter values.");
+  let from = start === undefined ? "" : toKey(start);
+  if (startAfter !== undefined) from = `${toKey(startAfter)}\0`;
+  const to = end === undefined ? HIGHEST : toKey(end);
+  const [first, last] = [toKey(prefix), prefix + HIGHEST];
+  return [precedes(from, first) ? first : from, precedes(last, to) ? last : to];
+}
+
+export function createKv(draft: Draft): object {
+  /** The number of lists so far. Only the latest one can continue. */
+  let lists = 0;
+
+  function read(key: unknown): string | null {
+    checkRunning(draft);
+    return draft.get(toKey(key));
+  }
+
+  function list(options?: ListOptions | null): object {
+    checkRunning(draft);
+    if (typeof (options ?? {}) !== "object")
+      throw new TypeError("List options must be an object.");
+    let [start, end] = toRange(options ?? {});
+    let remaining = toLimit(options?.limit);
+    const reverse = Boolean(options?.reverse);
+    if (!precedes(start, end)) return [].values();
+
+    const number = ++lists;
+    const advance = (): [key: string, value: unknown] | null => {
+      while (remaining > 0) {
+        const key = draft.seek(start, end, reverse);
+        if (key === undefined) break;
+        if (reverse) end = key;
+        else start = `${key}\0`;
+        const text = draft.get(key);
+        if (text === null) continue;
+        remaining--;
+        return [key, decode(text)];
+      }
+      return null;
+    };
+    // As in workerd, the first row is read at once, and each later one when it is needed.
+    let row: ReturnType<typeof advance> | undefined = advance();
+    let done = false;
+    const next = () => {
+      checkRunning(draft);
+      if (done) return { done, value: undefined };
+      if (number !== lists)
+        throw new Error(
+          "kv.list() iterator was invalidated because a new call to kv.list() was started. " +
+            "Only one kv.list() iterator can exist at a time.",
+        );
+      const value = (row === undefined ? advance() : row) ?? undefined;
+      row = undefined;
+      done = !value;
+      return { done, value };
+    };
+    return Object.assign(Object.create(ITERATOR), { next });
+  }
+
+  return {
+    list,
+    get(key: unknown): unknown {
+      const text = read(key);
+      return text === null ? undefined : decode(text);
+    },
+    put(key: unknown, value: unknown): void {
+      checkRunning(draft);
+      draft.set(toKey(key), encodeValue(value, "stored value"));
+    },
+    delete(key: unknown): boolean {
+      const existed = read(key) !== null;
+      if (existed) draft.set(toKey(key), null);
+      return existed;
+    },
+  };
+}

@@ -1,0 +1,25 @@
+// Finds the methods of a class that a stub may call, and refuses a class that cannot be replicated.
+
+import { kindOf } from "../replicated/codec";
+import { refuse } from "./confine";
+
+export type Class = new (ctx: object, env: object) => object;
+
+export const USE_SYNC = "make the method synchronous, and let the caller do the I/O";
+/** The runtime would never call these on the wrapped class. */
+const HANDLERS = ["fetch", "connect", "webSocketMessage", "webSocketClose", "webSocketError"];
+
+/** Returns the names of the class's methods, including inherited ones and `alarm`. */
+export function methodsOf(Class: Class): Set<string> {
+  const names = new Set<string>();
+  for (let at = Class.prototype; at && at !== Object.prototype; at = Object.getPrototypeOf(at)) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
+      if (typeof value !== "function" || name === "constructor" || names.has(name)) continue;
+      if (HANDLERS.includes(name))
+        refuse(`the handler ${name}`, "handle requests in the Worker, with stub() and listen()");
+      if (kindOf(value).startsWith("Async")) refuse(`the async method ${name}`, USE_SYNC);
+      names.add(name);
+    }
+  }
+  return names;
+}

@@ -1,0 +1,102 @@
+// Replicates an ordinary Durable Object class, as one built-in machine on the driver of Replicated.
+//
+// Only the leader runs the user's methods. It logs the effect of each call: its writes, its outcome
+// and the identity of the state on which it ran. Every replica applies an effect only to that
+// state, and otherwise skips it, so that the call runs again. A call that writes nothing is logged
+// too. That confirms what it has read, and spends its ID, so that a delayed copy cannot run later.
+
+import type * as api from "@synodlab/synod";
+import { check, FUNCTION } from "../argument";
+import { NEVER } from "../replicated/alarm";
+import { EFFECTS, type Effects, type Outlet } from "../replicated/effects";
+import type { Home, Member } from "../replicated/member";
+import { Replicated } from "../replicated/object";
+import type { Outcome } from "../replicated/outcome";
+import { findBuild } from "./builds";
+import { withoutBindings } from "./confine";
+import { Executor } from "./executor";
+import { type Effect, FORMAT_VERSION, type Saved } from "./format";
+import { type HibernatingState, hangUp, Listeners } from "./listeners";
+import { type Class, methodsOf } from "./methods";
+import type { Program } from "./runner";
+import { Table } from "./table";
+
+class Machine implements Effects {
+  readonly table = new Table();
+  private listeners: Listeners;
+
+  constructor(
+    private user: Pick<Program, "Class" | "methods">,
+    private ctx: HibernatingState,
+    private env: object,
+  ) {
+    this.listeners = new Listeners(ctx);
+  }
+
+  get alarmAt(): number {
+    return this.table.alarm?.at ?? NEVER;
+  }
+
+  checkSetup(): void {
+    findBuild(this.env);
+  }
+
+  commit(command: unknown): Outcome | undefined {
+    return this.table.commit(command as Effect);
+  }
+
+  start(member: Member, { address }: Home, outlet: Outlet): Executor {
+    const program = {
+      ...this.user,
+      ctx: this.ctx,
+      id: address.plainId,
+      env: withoutBindings(this.env),
+      build: findBuild(this.env),
+    };
+    return new Executor(program, this.table, this.listeners, member, outlet);
+  }
+
+  dismissListeners(): void {
+    this.listeners.dismiss();
+  }
+}
+
+export const replicate = ((Class: Class) => {
+  check("the class", Class, FUNCTION);
+  if (Class.prototype instanceof Replicated)
+    throw new TypeError("replicate() takes a plain class, not one that is already replicated");
+  const methods = methodsOf(Class);
+
+  class Wrapper extends Replicated {
+    static version = FORMAT_VERSION;
+    static versionOf = () => FORMAT_VERSION;
+    [EFFECTS]: Machine;
+
+    constructor(ctx: HibernatingState, env: object) {
+      super(ctx, env);
+      this[EFFECTS] = new Machine({ Class, methods }, ctx, env);
+    }
+
+    apply(): never {
+      throw new Error("the driver applies effects through its hooks");
+    }
+
+    override query(): never {
+      throw new TypeError(`call the methods of ${Class.name} through stub(), not read()`);
+    }
+
+    save(): Saved {
+      return this[EFFECTS].table.save();
+    }
+
+    restore(saved: unknown): void {
+      this[EFFECTS].table.restore(saved as Saved);
+    }
+
+    /** Before compatibility date 2026-04-07, the runtime leaves this half of a socket open. */
+    webSocketClose(socket: WebSocket): void {
+      hangUp(socket);
+    }
+  }
+  return Object.defineProperty(Wrapper, "name", { value: Class.name });
+}) as unknown as typeof api.replicate;

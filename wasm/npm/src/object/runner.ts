@@ -1,0 +1,158 @@
+// Runs calls on one instance of the user's class, each on top of the one before, and turns them
+// into effects. A leader drops its runner as soon as one of those effects is not chosen, and with it
+// the fields of that instance.
+
+import { reason } from "../error";
+import { randomId } from "../replicated/address";
+import { EXACT, failure, type Outcome } from "../replicated/outcome";
+import { confine, encodeValue, refuse } from "./confine";
+import { createContext } from "./context";
+import { Draft } from "./draft";
+import {
+  type Alarm,
+  byteLength,
+  type Effect,
+  MAX_STATE_BYTES,
+  MAX_WRITE_BYTES,
+  type Write,
+} from "./format";
+import { type Class, USE_SYNC } from "./methods";
+import type { Table } from "./table";
+
+/** An answer outside the log must fit in one WebSocket message. */
+const MAX_ANSWER_BYTES = 16 << 20;
+const FIRST_RETRY_MS = 2000;
+const MAX_RETRY_MS = 3_600_000;
+const MAX_ERROR_CHARACTERS = 500;
+
+/** The user's class, and the arguments of its constructor. */
+export interface Program {
+  Class: Class;
+  methods: Set<string>;
+  ctx: object;
+  id: object;
+  env: object;
+  build: string;
+}
+
+function checkLimit(what: string, bytes: number, limit: number): void {
+  if (bytes <= limit) return;
+  throw new RangeError(
+    `${what} would have ${bytes} bytes, but at most ${limit} are allowed; nothing was changed`,
+  );
+}
+
+export class Runner {
+  readonly draft: Draft;
+  /** The identity of the state after the last run. */
+  head: number;
+  private instance: object | undefined;
+
+  constructor(
+    private program: Program,
+    private table: Table,
+  ) {
+    this.draft = new Draft(table);
+    this.head = table.head;
+  }
+
+  /** The result of a call with an idempotency key must be stored, even if it writes nothing. */
+  call(method: string, args: unknown[], hasKey: boolean): Effect {
+    const { Class, methods } = this.program;
+    if (method === "alarm" || !methods.has(method))
+      return this.finish(
+        [],
+        failure(new TypeError(`${Class.name} has no method ${method} to call`)),
+      );
+    const { alarm } = this.draft;
+    const { writes, outcome } = this.run(() => this.invoke(method, args), hasKey);
+    return this.finish(writes, outcome, alarm);
+  }
+
+  /** Runs the alarm, if it is due. */
+  ring(): Effect | undefined {
+    const { draft } = this;
+    const { alarm } = draft;
+    if (!alarm || alarm.at > Date.now()) return undefined;
+    const { at: scheduledTime, retries: retryCount } = alarm;
+    const { writes, thrown } = this.run(() => {
+      // As in a plain object, a constructor that sets the alarm cancels this run.
+      if (draft.alarm !== alarm) return;
+      draft.alarm = null;
+      this.invoke("alarm", [{ scheduledTime, retryCount, isRetry: retryCount > 0 }]);
+    }, false);
+
+    if (thrown) {
+      const error = reason(thrown.error).slice(0, MAX_ERROR_CHARACTERS);
+      const delayMs = Math.min(FIRST_RETRY_MS * 2 ** retryCount, MAX_RETRY_MS);
+      const retry = { at: Date.now() + delayMs, retries: retryCount + 1 };
+      // An alarm that the handler has set takes the place of the retry.
+      draft.alarm = { ...(draft.alarm && draft.alarm !== alarm ? draft.alarm : retry), error };
+      console.error(`synod: the alarm of ${this.program.Class.name} has failed:`, thrown.error);
+    }
+    return this.finish(writes, `${EXACT}null`, alarm);
+  }
+
+  /** A method that throws keeps its writes. After a refusal or past a limit, nothing is kept. */
+  private run(work: () => unknown, hasKey: boolean) {
+    const { draft, program } = this;
+    const { bytes, alarm } = draft;
+    const rollBack = draft.savepoint();
+    let thrown: { error: unknown } | undefined;
+    try {
+      const outcome = confine(draft, program.env, (): Outcome => {
+        this.instance ??= this.construct();
+        try {
+          return EXACT + encodeValue(work(), "result");
+        } catch (error) {
+          thrown = { error };
+          return failure(error);
+        }
+      });
+      const writes = draft.netWrites();
+      const written = writes.reduce((n, [key, text]) => n + byteLength(key + (text ?? "")), 0);
+      const isStored = hasKey || writes.length > 0 || draft.alarm !== alarm;
+      checkLimit("the call's writes", written, MAX_WRITE_BYTES);
+      checkLimit(
+        "the result",
+        byteLength(outcome),
+        isStored ? MAX_WRITE_BYTES : MAX_ANSWER_BYTES,
+      );
+      if (draft.bytes > bytes) checkLimit("the state", draft.bytes, MAX_STATE_BYTES);
+      return { writes, outcome, thrown };
+    } catch (error) {
+      rollBack();
+      this.instance = undefined; // its fields may hold what was undone
+      return { writes: [], outcome: failure(error), thrown: { error } };
+    } finally {
+      draft.endCall();
+    }
+  }
+
+  private construct(): object {
+    const { Class, methods, ctx, id, env } = this.program;
+    return new Class(createContext(ctx, id, this.draft, methods.has("alarm")), env);
+  }
+
+  private invoke(method: string, args: unknown[]): unknown {
+    const { Class, methods } = this.program;
+    // A deploy may have removed the handler of an alarm that is set.
+    if (!methods.has(method)) throw new TypeError(`${Class.name} has no method ${method}`);
+    const result = Reflect.apply(Reflect.get(this.instance!, method), this.instance, args);
+    if (!(result instanceof Promise)) return result;
+    result.catch(() => undefined); // the refusal is more useful than an unhandled rejection
+    return refuse(`the promise that ${method} returns`, USE_SYNC);
+  }
+
+  private finish(
+    writes: Write[],
+    outcome: Outcome,
+    alarm: Alarm | null = this.draft.alarm,
+  ): Effect {
+    const effect: Effect = { base: this.head, head: randomId(), writes, outcome };
+    if (this.draft.alarm !== alarm) effect.alarm = this.draft.alarm;
+    if (this.table.build !== this.program.build) effect.build = this.program.build;
+    this.head = effect.head;
+    return effect;
+  }
+}

@@ -1,0 +1,61 @@
+// The replicated state: the keys and the alarm after the chosen effects. It depends only on the log.
+
+import type { Outcome } from "../replicated/outcome";
+import { type Alarm, type Effect, type Piece, type Saved, storedBytes } from "./format";
+import { SortedMap } from "./sorted";
+
+export class Table {
+  head = 0;
+  build: string | null = null;
+  changes = 0;
+  alarm: Alarm | null = null;
+  bytes = 0;
+  texts = new SortedMap<string>();
+  private pieces: Piece[] = [];
+
+  /** Applies a command, which is null if the leader has only looked up an idempotency key. */
+  commit(command: Effect | Piece | null): Outcome | undefined {
+    const effect = command && "of" in command ? this.assemble(command) : command;
+    if (!effect) return undefined;
+    // The call ran on a state that has been overtaken, or that was never chosen.
+    if (effect.base !== this.head) return undefined;
+
+    for (const [key, text] of effect.writes) this.write(key, text);
+    if (effect.writes.length) this.changes++;
+    if (effect.alarm !== undefined) this.alarm = effect.alarm;
+    this.build = effect.build ?? this.build;
+    this.head = effect.head;
+    this.pieces = [];
+    return effect.outcome;
+  }
+
+  write(key: string, text: string | null): void {
+    this.bytes += storedBytes(key, text) - storedBytes(key, this.texts.get(key) ?? null);
+    this.texts.set(key, text ?? undefined);
+  }
+
+  save(): Saved {
+    const { head, build, changes, alarm, pieces, texts } = this;
+    const keys = texts.keys();
+    const values = keys.map((key) => texts.get(key)!);
+    return { head, build, changes, alarm, pieces, keys, values };
+  }
+
+  restore({ head, build, changes, alarm, pieces, keys, values }: Saved): void {
+    Object.assign(this, { head, build, changes, alarm, pieces });
+    this.bytes = 0;
+    this.texts = new SortedMap();
+    for (const [i, key] of keys.entries()) this.write(key, values[i]!);
+  }
+
+  private assemble(piece: Piece): Effect | undefined {
+    if (piece.index === 0) this.pieces = [];
+    const { pieces } = this;
+    // After a failover, a piece may be missing, or another leader's may come between.
+    if (piece.index !== pieces.length || piece.of !== (pieces[0] ?? piece).of) return undefined;
+    pieces.push(piece);
+    if (!piece.last) return undefined;
+    this.pieces = [];
+    return JSON.parse(pieces.map(({ text }) => text).join(""));
+  }
+}

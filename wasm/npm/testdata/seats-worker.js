@@ -1,0 +1,74 @@
+// A Worker with a class from `replicate`, for object_test.go. It posts the arguments of a method to
+// /METHOD, and those of an operation to /group/OPERATION.
+
+import { DurableObject, env as importedEnv } from "cloudflare:workers";
+import { group, listen, replicate, stub } from "@synodlab/synod/replicated";
+
+class Seats extends DurableObject {
+  kv = this.ctx.storage.kv;
+
+  hold(seat, ms) {
+    if (this.kv.get(seat)) throw new RangeError(`${seat} is taken`);
+    this.kv.put(seat, { ticket: crypto.randomUUID() });
+    if (ms) this.ctx.storage.setAlarm(Date.now() + ms);
+    return this.kv.get(seat).ticket;
+  }
+
+  describe() {
+    return [this.ctx.id.name, ...this.kv.list().map(([seat]) => seat)].join();
+  }
+
+  alarm() {
+    for (const [seat] of this.kv.list()) this.kv.delete(seat);
+  }
+
+  misuse(name) {
+    this.kv.put("misused", true);
+    const uses = {
+      fetch: () => fetch("data:,"),
+      timer: () => scheduler.wait(1),
+      binding: () => this.env.SEATS.getByName("other"),
+      imported: () => importedEnv.SEATS.getByName("other"),
+      sql: () => this.ctx.storage.sql,
+      sockets: () => this.ctx.getTags(),
+    };
+    uses[name]();
+  }
+}
+
+export class Locks extends replicate(Seats) {}
+
+/** Returns the notices that a listener gets for a write, a read and an alarm. */
+async function follow(env) {
+  const seats = stub(env.SEATS, "live");
+  const { webSocket } = await listen(env.SEATS, "live", new Request("http://a", UPGRADE));
+  const events = [];
+  let onEvent;
+  const next = () => new Promise((resume) => (onEvent = resume));
+  webSocket.addEventListener("message", ({ data }) => onEvent(events.push(data)));
+  webSocket.addEventListener("close", ({ code }) => onEvent(events.push(code)));
+  webSocket.accept();
+  await next();
+  await Promise.all([next(), seats.hold("A1", 1000)]);
+  await Promise.all([next(), seats.describe()]);
+  events.push(await seats.describe());
+  await Promise.all([next(), group(env.SEATS, "live").destroy()]);
+  return events.join();
+}
+
+const UPGRADE = { headers: { Upgrade: "websocket" } };
+
+async function answer(path, args, env) {
+  const [, first, second] = path.split("/");
+  if (first === "follow") return follow(env);
+  if (first === "group") return group(env.SEATS, "opera")[second](...args);
+  if (first === "raw") return env.SEATS.getByName("opera/0")[second](...args);
+  return stub(env.SEATS, "opera")[first](...args);
+}
+
+export default {
+  async fetch(request, env) {
+    const result = answer(new URL(request.url).pathname, await request.json(), env);
+    return Response.json((await result.catch(String)) ?? null);
+  },
+};

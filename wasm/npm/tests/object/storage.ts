@@ -1,0 +1,181 @@
+// Tests that a class behaves as it does unwrapped, or fails with an error that says what to change.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { replicate, stub } from "@synodlab/synod";
+import { SortedMap } from "../../src/object/sorted";
+import { Random } from "../../src/testing/random";
+import { scenario } from "../replicated/fixtures";
+import { type Context, client, STORE, Store } from "./fixtures";
+
+// biome-ignore lint/suspicious/noExplicitAny: the cases use members that the types rightly lack
+type Anything = any;
+
+const byUtf8 = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+
+void test("a sorted map agrees with sorting by UTF-8", () => {
+  const [random, map, keys] = [new Random(1), new SortedMap<number>(), new Set<string>()];
+  const letters = ["", "a", "b", "\0", "é", "\uffff", "😀", "\ue000"];
+  const newKey = () => Array.from({ length: 5 }, () => random.pick(letters)).join("");
+  for (const keepChance of [0.9, 0.5, 0]) {
+    for (const key of [...keys, ...Array.from({ length: 4000 }, newKey)]) {
+      const keep = random.chance(keepChance);
+      map.set(key, keep ? 1 : undefined);
+      keys[keep ? "add" : "delete"](key);
+    }
+    const sorted = [...keys].sort(byUtf8);
+    assert.deepEqual(map.keys(), sorted);
+    for (const [i, key] of sorted.entries()) {
+      assert.equal(map.lastBefore(key), sorted[i - 1]);
+      assert.equal(map.firstFrom(`${key}\0`), sorted[i + 1]);
+    }
+  }
+});
+
+scenario("a list merges stored keys with those that are not chosen yet", STORE, async (_, p) => {
+  p.network.latencyMs = () => 10;
+  const store = client(p);
+  for (const key of ["a", "k1", "k3", "k5", "k😀", "z"]) await store.put(key, 1);
+  const [, , , ...lists] = await Promise.all([
+    store.put("k2", 1),
+    store.put("k\uffff", 1),
+    store.delete("k3"),
+    store.keys({ prefix: "k" }),
+    store.keys({ prefix: "k", reverse: true, limit: 3 }),
+    store.keys({ startAfter: "k1", end: "k5" }),
+    store.keys({ start: "k5", end: "a" }),
+  ]);
+  assert.deepEqual(lists, [
+    ["k1", "k2", "k5", "k\uffff", "k😀"],
+    ["k😀", "k\uffff", "k5"],
+    ["k2"],
+    [],
+  ]);
+});
+
+/** Runs a function as a method. */
+let body: (ctx: Context & Anything, env: Anything) => unknown;
+class Scripted extends Store {
+  run(): unknown {
+    return body(this.ctx, this.env);
+  }
+
+  /** Counts, and then hides whatever the function throws. */
+  swallow(): void {
+    this.add();
+    try {
+      this.run();
+    } catch {
+      // A refusal must fail the call even so.
+    }
+  }
+}
+const SCRIPTED = replicate(Scripted);
+
+scenario("writes before a throw are kept, except in a transaction", SCRIPTED, async (rig, p) => {
+  body = ({ storage }) => {
+    storage.kv.put("kept", 1);
+    storage.transactionSync(() => {
+      storage.kv.put("kept", 2);
+      storage.transactionSync(() => storage.kv.put("inner", 1));
+      void storage.setAlarm(Date.now() + 1000);
+      throw new Error("undo");
+    });
+  };
+  await assert.rejects(client<Scripted>(p).run(), /undo/);
+  await p.sleep(5000);
+  rig.deploy(SCRIPTED);
+  assert.deepEqual([await client(p).keys(), await client(p).get("kept")], [["kept"], 1]);
+});
+
+scenario("the class sees the group's name, variables and copies", SCRIPTED, async (_, p) => {
+  p.env.LIMITS = { seats: 4 };
+  body = ({ id, storage: { kv } }, env) => {
+    const value = { list: [1] };
+    kv.put("k", value);
+    value.list.push(2);
+    kv.get("k").list.push(3);
+    return [id.name, env.LIMITS.seats, kv.get("k")];
+  };
+  assert.deepEqual(await client<Scripted>(p).run(), ["g", 4, { list: [1] }]);
+});
+
+const circular: Record<string, unknown> = {};
+circular.secret = circular;
+const REFUSED: [RegExp, typeof body][] = [
+  [/storage.sql: use the synchronous/, (ctx) => ctx.storage.sql],
+  [/storage.put: use the synchronous/, (ctx) => ctx.storage.put("k", 1)],
+  [/getAlarm: .* keep the alarm's time in a key/, (ctx) => ctx.storage.getAlarm()],
+  [/alarm time/, (ctx) => ctx.storage.setAlarm(Number.NaN)],
+  [/blockConcurrencyWhile: a constructor can/, (ctx) => ctx.blockConcurrencyWhile(() => 1)],
+  [/waitUntil/, (ctx) => ctx.waitUntil()],
+  [/acceptWebSocket: .* listen\(\)/, (ctx) => ctx.acceptWebSocket()],
+  [/ctx.abort/, (ctx) => ctx.abort()],
+  [/exports: a message would leave/, (ctx) => ctx.exports.Other],
+  [/fetch: a message would leave/, () => fetch("data:,")],
+  [/setTimeout/, () => setTimeout(() => {})],
+  [/env.OBJECTS: a message would leave/, (_, env) => stub(env.OBJECTS, "other")],
+  [
+    /an instance of RegExp in a stored value/,
+    (ctx) => ctx.storage.kv.put("secret", { secret: /a/ }),
+  ],
+  [/a circular reference/, (ctx) => ctx.storage.kv.put("secret", circular)],
+  [/lone surrogate/, (ctx) => ctx.storage.kv.get("secret\ud800")],
+];
+
+scenario("a refusal fails the call, even if the method catches it", SCRIPTED, async (_, p) => {
+  const store = client<Scripted>(p);
+  for (const [message, work] of REFUSED) {
+    body = work;
+    const error = await store.swallow().then(() => assert.fail(String(message)), String);
+    assert.match(error, /^TypeError: a replicated class cannot use/);
+    assert.match(error, message);
+    assert.doesNotMatch(error, /secret/);
+  }
+  assert.deepEqual([await store.total(), await store.keys()], [0, []]);
+  assert.match(p.logs.join(), /secret is an instance of RegExp/);
+});
+
+scenario("a promise is refused, and so is storage in its callback", SCRIPTED, async (_, p) => {
+  let late: Promise<unknown> | undefined;
+  body = ({ storage: { kv } }) => {
+    kv.put("early", 1);
+    late = Promise.resolve().then(() => kv.put("late", 1));
+    return late;
+  };
+  await assert.rejects(client<Scripted>(p).run(), /the promise that run returns/);
+  await assert.rejects(late!, /after the method has returned/);
+  assert.deepEqual(await client(p).keys(), []);
+});
+
+void test("a class with an async method or a handler is refused at once", () => {
+  class Async extends Store {
+    override async alarm() {}
+  }
+  class Sockets extends Store {
+    webSocketMessage() {}
+  }
+  assert.throws(() => replicate(class extends Async {}), /async method alarm: make the method/);
+  assert.throws(() => replicate(Sockets), /handler webSocketMessage/);
+  assert.throws(() => replicate(STORE), /already replicated/);
+});
+
+class Operator extends Store {
+  status = () => "a field";
+  destroy(): string {
+    return "my own";
+  }
+}
+
+scenario(
+  "a stub reaches the class's methods, and nothing else",
+  replicate(Operator),
+  async (_, p) => {
+    const store = client<Operator>(p) as Anything;
+    assert.equal(await store.destroy(), "my own");
+    for (const name of ["status", "alarm", "kv", "missing"])
+      await assert.rejects(store[name](), new RegExp(`Operator has no method ${name}`));
+    assert.equal(await Promise.resolve(store), store);
+    assert.equal(JSON.stringify(store), "{}");
+  },
+);
