@@ -82,12 +82,11 @@ func NewAuthorityWith(dir, name string, issue func(*Authority) error) (*Authorit
 		return nil, err
 	}
 	// Otherwise a simultaneous call would take this one for interrupted, and share its key.
-	switch unlock, err := safefile.TryLock(filepath.Join(dir, creationLockName)); {
-	case err == nil:
-		defer unlock()
-	case errors.Is(err, safefile.ErrLocked):
+	unlock, err := safefile.TryLock(filepath.Join(dir, creationLockName))
+	if err != nil {
 		return nil, fmt.Errorf("cannot create a CA in %s: %w", dir, err)
 	}
+	defer unlock()
 
 	pair, err := newKeyPair(filepath.Join(dir, caFileBaseName))
 	if err != nil {
@@ -297,10 +296,9 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 	change func(template *x509.Certificate)) error {
 	unlock, err := a.lock()
 	// The CA may be on a read-only medium. Nodes refuse a revoked key even without a record.
-	readOnly := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
 	if err == nil {
 		defer unlock()
-	} else if !readOnly {
+	} else if !a.isReadOnly() {
 		return err
 	}
 
@@ -338,10 +336,20 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 	}
 
 	// Record both first, so that a crash cannot leave a certificate that Revoke would miss.
-	if err := errors.Join(a.record(old[0].Raw), a.record(cert)); err != nil && !readOnly {
+	if err := errors.Join(a.record(old[0].Raw), a.record(cert)); err != nil && !a.isReadOnly() {
 		return err
 	}
 	return replacePEMFile(path, certPEMType, cert)
+}
+
+// isReadOnly reports whether this process cannot create files in the CA's directory.
+func (a *Authority) isReadOnly() bool {
+	probe, err := os.CreateTemp(a.dir, ".synod-probe-")
+	if err == nil {
+		probe.Close()
+		_ = os.Remove(probe.Name()) // an empty leftover does no harm
+	}
+	return errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
 }
 
 // Read returns the certificates in a PEM file. It returns an error if there are none. If the file

@@ -3,7 +3,6 @@ package certs
 import (
 	"crypto/tls"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,35 +11,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
-	"github.com/synodlab/synod/native/internal/safefile"
 )
 
 func TestLeftoversOfARevocationDoNotStopTheNext(t *testing.T) {
 	t.Parallel()
 	p := newTestCA(t)
 	p.issue("a", Subject{Name: "a"})
-	p.writeFile(lockFileName, lockNote)
+	p.writeFile(updateLockName, "")
+	p.writeFile("ca.lock", "") // an interrupted command of release 0.12 leaves this too
 	p.writeFile(crlFileName+".new", "")
 
 	p.revoke("a.crt")
 	require.True(t, p.lists("a.crt"))
-	require.NoFileExists(t, p.path(lockFileName))
-}
-
-func TestLockExcludesEveryRelease(t *testing.T) {
-	t.Parallel()
-	p := newTestCA(t)
-	unlock, err := p.tryLock()
-	require.NoError(t, err)
-	require.FileExists(t, p.path(lockFileName), "releases up to 0.11 look only for this file")
-	_, err = p.tryLock()
-	require.ErrorIs(t, err, safefile.ErrLocked)
-	unlock()
-
-	p.writeFile(lockFileName, "") // release 0.11 may be running
-	_, err = p.tryLock()
-	require.ErrorIs(t, err, fs.ErrExist)
-	require.FileExists(t, p.path(lockFileName))
 }
 
 func TestOnlyTheKeyOfAnInterruptedAttemptIsUsedAgain(t *testing.T) {

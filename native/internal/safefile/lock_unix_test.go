@@ -3,9 +3,11 @@
 package safefile
 
 import (
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -14,7 +16,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestLockOfAKilledProcessIsTakenOverAndRemoved(t *testing.T) {
+func TestLockOfAKilledProcessIsTakenOver(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "lock")
 	testenv.WriteFile(t, path, nil)
@@ -25,10 +27,12 @@ func TestLockOfAKilledProcessIsTakenOverAndRemoved(t *testing.T) {
 	require.ErrorIs(t, err, ErrLocked)
 
 	unlock()
-	require.Empty(t, namesIn(t, dir))
+	unlock, err = TryLock(path)
+	require.NoError(t, err)
+	unlock()
 }
 
-func TestLockHasOneHolderAlthoughEachRemovesItsFile(t *testing.T) {
+func TestLockHasOneHolderAtATime(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
 	var holders, turns atomic.Int32
 	var all sync.WaitGroup
@@ -44,7 +48,6 @@ func TestLockHasOneHolderAlthoughEachRemovesItsFile(t *testing.T) {
 				}
 
 				assert.EqualValues(t, 1, holders.Add(1))
-				assert.FileExists(t, path)
 				turns.Add(1)
 				holders.Add(-1)
 				unlock()
@@ -52,4 +55,22 @@ func TestLockHasOneHolderAlthoughEachRemovesItsFile(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+func TestLockFileOfRootBelongsToTheOwnerOfItsDirectory(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	const nobody = 65534
+	dir := t.TempDir()
+	require.NoError(t, os.Chown(dir, nobody, nobody))
+
+	path := filepath.Join(dir, "lock")
+	unlock, err := TryLock(path)
+	require.NoError(t, err)
+	unlock()
+
+	info, err := os.Stat(path)
+	require.NoError(t, err)
+	require.EqualValues(t, nobody, info.Sys().(*syscall.Stat_t).Uid)
 }

@@ -193,6 +193,3 @@ func syncName(path string) error {
 	}
 	return nil
 }
-
-// ErrLocked reports that another process holds a lock.
-var ErrLocked = errors.New("another process has locked it")

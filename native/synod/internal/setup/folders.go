@@ -42,12 +42,14 @@ func (p *plan) create(out io.Writer, hosts []string) error {
 		return err
 	}
 	// Otherwise a simultaneous run would take this one for interrupted.
-	switch unlock, err := safefile.TryLock(filepath.Join(p.dir, runLockName)); {
-	case err == nil:
-		defer unlock()
-	case errors.Is(err, safefile.ErrLocked):
+	unlock, err := safefile.TryLock(filepath.Join(p.dir, runLockName))
+	if errors.Is(err, safefile.ErrLocked) {
 		return fmt.Errorf("cannot write to %s: %w; try again once it has ended", p.dir, err)
 	}
+	if err != nil {
+		return fmt.Errorf("cannot write to %s: %w", p.dir, err)
+	}
+	defer unlock()
 
 	if !p.complete {
 		if err := p.write(hosts); err != nil {
