@@ -348,3 +348,18 @@ func nodePID(t *testing.T, dir string, number int) (pid int) {
 	require.NoError(t, err)
 	return pid
 }
+
+func TestPlainCommandsReachPlayWithoutItsFirstNode(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newManualRunner(t, operatorHost)
+	r.start(operatorHost, "synod play")
+	r.run(operatorHost, "until curl -fs 127.0.0.1:2378/cluster.json; do sleep 0.1; done")
+	r.run(operatorHost, "synod put greeting hello")
+	r.run(operatorHost, "curl -fsS -X POST -H 'Origin: http://127.0.0.1:2378' 127.0.0.1:2378/nodes/1/stop")
+
+	require.Contains(t, r.run(operatorHost, "synod get greeting --command-timeout 30s"), "hello")
+	r.run(operatorHost, "synod put greeting again && synod member list")
+	require.Contains(t, r.run(operatorHost, "! synod get greeting --endpoint 127.0.0.1:2379 2>&1"),
+		"no node answers")
+}

@@ -188,6 +188,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	}
 
 	node, err := f.awaitNode(c, &cluster)
+	list = cluster.Endpoints.List // it may have grown
 	// The probe does not know etcdctl's other TLS flags, so its handshake says nothing about them.
 	if err == nil && node.Err != nil && f.plaintext && !f.skipVerify {
 		err = fmt.Errorf("%s: %s", node.Endpoint, remote.ErrorWithHint(node.Err))

@@ -17,8 +17,6 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
-
-	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 const (
@@ -106,10 +104,26 @@ type ProbeResult struct {
 //
 // Commands choose their node before they send a change, because they could not safely repeat it at
 // a second one.
-func (f *Flags) FindNode(ctx context.Context,
-	dial, total time.Duration) (best ProbeResult, err error) {
+//
+// If the default endpoint is a stopped node of `synod play`, FindNode adds that cluster's other
+// nodes to f.Endpoints.
+func (f *Flags) FindNode(ctx context.Context, dial, total time.Duration) (ProbeResult, error) {
 	f.ResolveLogin(ctx)
 
+	best, err := f.findListedNode(ctx, dial, total)
+	if !errors.Is(err, ErrNoNode) || !f.usesDefaults() {
+		return best, err
+	}
+	endpoints := playEndpoints(ctx, playListURL)
+	if len(endpoints) < 2 {
+		return best, err
+	}
+	f.Endpoints.List = endpoints
+	return f.findListedNode(ctx, dial, total)
+}
+
+func (f *Flags) findListedNode(ctx context.Context,
+	dial, total time.Duration) (best ProbeResult, err error) {
 	// Probes use gRPC's logger, which etcdctl may replace without a lock as soon as this returns.
 	var probes sync.WaitGroup
 	defer probes.Wait()
@@ -182,9 +196,6 @@ func explainSilence(endpoints []string, failures []error) error {
 	// One silent node says nothing about the others, and the default names only node 1.
 	if len(endpoints) == 1 {
 		advice = "if other nodes are running, name them with --endpoint; otherwise " + advice
-	}
-	if slices.Equal(endpoints, []string{cli.DefaultEndpoint}) {
-		advice += "; nodes 2 and 3 of `synod play` are at --endpoint 127.0.0.1:2479,127.0.0.1:2579"
 	}
 	if onlyLookupsFailed {
 		advice = "no host name could be looked up, so check the names, and the name servers (DNS) of this machine"
