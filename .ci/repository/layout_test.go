@@ -73,7 +73,7 @@ var importRules = []importRule{
 		"native/internal/socket"},
 		thirdParty: []string{"*"}},
 	{dir: "native/rsm/rsmtest", ownDirs: []string{"core/paxos", "native/internal/sim",
-		"native/internal/engine", "native/rsm"}, thirdParty: []string{"*"}},
+		"native/internal/engine", "native/rsm", "wasm/durable/fields"}, thirdParty: []string{"*"}},
 	{dir: "native/internal/engine", ownDirs: []string{"core/paxos", "core/trace", "native/disk",
 		"native/wire", "native/internal/certs", "native/internal/flight", "native/internal/notice",
 		"native/internal/metric", "native/internal/version", "native/internal/bufpool",

@@ -7,6 +7,9 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/wasm/durable/fields"
 )
 
 const checkedCommands = 300
@@ -16,12 +19,15 @@ var (
 		"the snapshot is different after Restore; Restore must replace the whole state, equal states must give equal bytes, and strings in JSON must be UTF-8")
 	errDiverged = errors.New(
 		"a restored machine executes the command differently; Snapshot must write the whole state, and Apply must be deterministic")
+	errOmitted = errors.New(
+		"a snapshot would lose data; save and restore it, or mark it as a cache with the struct tag `" + fields.CacheTag + "`")
 	errConstant = errors.New(
 		"no command has changed the snapshot; Snapshot must write the whole state, and the workload must include commands that change it")
 )
 
 // CheckSnapshots tests that a machine's equal states give equal snapshot bytes, and that a restored
-// machine continues like the original. Call it from a test, with the same arguments as rsmtest.Run.
+// machine has the same fields as the original, and continues like it. Call it from a test, with the
+// same arguments as rsmtest.Run.
 //
 // It takes a few hundred commands from workload, and restores a snapshot before each. It does so
 // once for every version that those commands need.
@@ -84,6 +90,9 @@ func (c *checker) step(original *instance, version int, slot uint64, command []b
 	}
 	if err := expectSnapshot(restored.machine, before, errRoundTrip); err != nil {
 		return err
+	}
+	if names := omittedFields(original.summarize(version), restored.summarize(version)); len(names) > 0 {
+		return fmt.Errorf("in %s, %w", strings.Join(names, ", "), errOmitted)
 	}
 	want := bytes.Clone(original.machine.Apply(slot, bytes.Clone(command)))
 	if got := restored.machine.Apply(slot, bytes.Clone(command)); !bytes.Equal(got, want) {

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,7 +32,9 @@ var (
 // A tally counts its commands. It makes the mistake that fault names, while faultyAt is in effect.
 type tally struct {
 	counts            map[string]int
-	total             int
+	total             int `synod:"cache"`
+	unsaved           int
+	started           time.Time
 	fault             string
 	version, faultyAt int
 }
@@ -46,6 +49,9 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 	m.counts[string(command)]++
 	m.total++
 	if m.has("omitted field") {
+		m.unsaved++
+	}
+	if m.has("false cache") {
 		return fmt.Append(nil, m.total)
 	}
 	if m.has("random state") {
@@ -89,17 +95,25 @@ func TestCheckSnapshotsNamesEachMistakeAtEachVersion(t *testing.T) {
 		"gob":             errUnstable,
 		"empty Restore":   errRoundTrip,
 		"failing Restore": io.ErrNoProgress,
-		"omitted field":   errDiverged,
+		"omitted field":   errOmitted,
+		"false cache":     errDiverged,
 		"random state":    errDiverged,
-		"stub":            errConstant,
+		"stub":            errOmitted,
 	} {
 		for version := range 2 {
 			err := CheckSnapshots(func() *tally {
-				return &tally{counts: map[string]int{}, fault: fault, faultyAt: version}
+				return &tally{counts: map[string]int{}, fault: fault, faultyAt: version,
+					started: time.Unix(rand.Int64N(1e9), 0)}
 			}, workload)
 			require.ErrorIs(t, err, want, "%s at version %d", fault, version)
 		}
 	}
+}
+
+func TestCheckSnapshotsNeedsACommandThatChangesTheState(t *testing.T) {
+	err := CheckSnapshots(func() *tally { return &tally{counts: map[string]int{}} },
+		func(*rand.Rand) []byte { return []byte("unknown") })
+	require.ErrorIs(t, err, errConstant)
 }
 
 func TestCheckSnapshotsShowsAStringThatJSONChanges(t *testing.T) {

@@ -91,3 +91,24 @@ func exportRestore(size uint32, version int32) {
 	heap.Check()
 	report(current.restore(int(version), input(size)))
 }
+
+// exportFields returns a summary of the machine's fields, for exportOmitted in the spare instance.
+//
+//go:wasmexport synodFields
+func exportFields(_ uint32, version int32) {
+	heap.Check()
+	output(current.summarize(int(version)).encode())
+}
+
+// exportOmitted compares the live machine's summary with this machine, which has restored its
+// snapshot. It returns a line for each field that differs.
+//
+//go:wasmexport synodOmitted
+func exportOmitted(size uint32, version int32) {
+	heap.Check()
+	var lines []byte
+	for _, name := range omittedFields(decodeSummary(input(size)), current.summarize(int(version))) {
+		lines = append(lines, name+"\n"...)
+	}
+	output(lines)
+}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/synodlab/synod/wasm/durable/fields"
 )
 
 // A Machine is the state that a group replicates. It has the methods of rsm.Machine. If it also has
@@ -21,6 +23,9 @@ type Machine interface {
 	Apply(slot uint64, command []byte) (result []byte)
 	// Snapshot returns the whole state. Equal states must give equal bytes, because the replicas
 	// compare them. Package rsm does not require that, so test it with [CheckSnapshots].
+	//
+	// A replica keeps its log, and reports the field, if a restored machine differs in any field.
+	// Give the tag `synod:"cache"` to a field that may be lost.
 	Snapshot() io.WriterTo
 	// Restore replaces the whole state with one that a Snapshot has written.
 	Restore(io.Reader) error
@@ -67,13 +72,14 @@ func Register[M Machine](newMachine func() M, query func(machine M, query []byte
 // An instance calls a machine. It treats one without versions as if it had version 0.
 type instance struct {
 	machine   Machine
-	versions  versioned // nil if the machine has none
-	announced int       // the last argument of UseVersion, or -1
+	versions  versioned      // nil if the machine has none
+	announced int            // the last argument of UseVersion, or -1
+	initial   fields.Digests // the fields as the constructor left them
 }
 
 func newInstance(m Machine) *instance {
 	versions, _ := m.(versioned)
-	return &instance{machine: m, versions: versions, announced: -1}
+	return &instance{machine: m, versions: versions, announced: -1, initial: fields.Digest(m)}
 }
 
 // at returns the machine, after telling it which version applies to the next call.

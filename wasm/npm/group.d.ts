@@ -16,6 +16,9 @@ declare const Base: abstract new () => unknown extends Brand ? object : Brand;
  * `version`, a positive integer, and `versionOf(command)`, which returns the version that a command
  * needs, or undefined for an unknown command. Without `version`, all values are stored as JSON.
  *
+ * `static caches = ["index"]` lists the fields that `save` and `restore` need not bring back. If any
+ * other field would be lost, the group keeps its log, and `status()` names the field.
+ *
  * This type leaves the names `ctx`, `env` and `alarm` to the subclass. To inherit them, import the
  * class from "@synodlab/synod/replicated".
  */
@@ -50,8 +53,8 @@ export abstract class Replicated<Command = unknown, Query = unknown> extends Bas
   abstract save(version?: number): unknown;
   /**
    * Replaces the whole state with one that `save(version)` has returned. It is also called on a
-   * spare instance, to check that the spare saves the same state. That happens after the first
-   * command, before a snapshot or a rise, and for `import`, `recover` and `export({ from })`.
+   * spare instance, to check that the spare has the same state and fields. That happens after the
+   * first command, before a snapshot or a rise, and for `import`, `recover` and `export({ from })`.
    *
    * A snapshot skips the check if the state is above 10 MB. In a class without a version, it skips
    * the check above 2 MB, or if the constructor has named parameters, unless JSON changes a value.

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/synodlab/synod/native/rsm"
+	"github.com/synodlab/synod/wasm/durable/fields"
 )
 
 // The names of the failures that indicate a bug in the user's state machine.
@@ -159,7 +160,8 @@ func (m *checkedMachine) reportDivergence(difference string) {
 	case m.restoredFromSnapshot:
 		m.reportNamedDivergence(failureBadSnapshot, difference,
 			"The first has applied every command, and the second was restored. "+
-				"Snapshot must write the whole state, later commands must not change the view that it returns, and Restore must discard the old state.")
+				"Snapshot must write the whole state, later commands must not change the view that it returns, and Restore must discard the old state. "+
+				"If a field may be lost, mark it as a cache with the struct tag `"+fields.CacheTag+"`.")
 	default:
 		m.sim.fail(failureNondeterminism, "%s\n%s", difference, determinismAdvice)
 	}

@@ -3,10 +3,13 @@ package rsmtest
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/synodlab/synod/wasm/durable/fields"
 )
 
 // appliedCommand is a command that has taken effect, and the reference machine's result.
@@ -86,19 +89,31 @@ func (m *machineInstance) comparableState() (state any) {
 	return state
 }
 
-var stateCompareOptions = cmp.Options{
+// diffOptions keep most of the differences that do not count out of a message.
+var diffOptions = cmp.Options{
 	cmp.Exporter(func(reflect.Type) bool { return true }),
 	cmpopts.EquateEmpty(),
 	cmpopts.EquateNaNs(),
 	cmp.FilterPath(func(p cmp.Path) bool {
+		if field, ok := p.Last().(cmp.StructField); ok {
+			if fields.IsCache(p.Index(-2).Type().Field(field.Index())) {
+				return true
+			}
+		}
 		t := p.Last().Type()
 		return t.Kind() == reflect.Func || t.Kind() == reflect.Chan || t.PkgPath() == "sync"
 	}, cmp.Ignore()),
 }
 
+// diffStates describes the difference between two states, or returns "". Package fields decides, as
+// it does in a Worker, and package cmp only shows the values.
 func diffStates(x, y any) string {
-	if reflect.DeepEqual(x, y) { // much faster than cmp.Diff
+	if reflect.DeepEqual(x, y) { // much faster than the digests
 		return ""
 	}
-	return cmp.Diff(x, y, stateCompareOptions)
+	names := fields.Differing(fields.Digest(x), fields.Digest(y))
+	if len(names) == 0 {
+		return ""
+	}
+	return strings.Join(names, ", ") + "\n" + cmp.Diff(x, y, diffOptions)
 }

@@ -47,10 +47,10 @@ import (
 // should also return empty and malformed ones.
 //
 // Machines that have applied the same commands must return the same results and have the same
-// state. Run compares the states field by field, including unexported ones. It treats nil and empty
-// maps and slices alike, and ignores functions, channels and the types of package sync. If some
-// fields may differ, as a cache or the shape of a tree may, pass views: functions that return the
-// parts that must be equal. Run then compares only those.
+// state. Run compares the states field by field, including unexported ones, by the rules of
+// [github.com/synodlab/synod/wasm/durable/fields]. If a field may differ, as a cache or the shape
+// of a tree may, give it the tag `synod:"cache"`. You can also pass views: functions that return
+// the parts that must be equal. Run then compares only those.
 func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.Rand) []byte,
 	views ...func(M) any) {
 	t.Helper()

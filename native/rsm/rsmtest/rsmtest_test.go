@@ -30,6 +30,7 @@ type tally struct {
 	mu       sync.Mutex
 	onChange func()
 	lookups  int // not part of the state
+	hits     int `synod:"cache"`
 }
 
 func (m *tally) Apply(_ uint64, command []byte) []byte {
@@ -38,6 +39,7 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 	defer m.onChange()
 	word := string(command[1:])
 	m.Total++
+	m.hits++
 	if command[0] == '-' {
 		delete(m.Counts, word)
 	} else {
@@ -181,7 +183,9 @@ func TestReportedSeedReproducesTheFailure(t *testing.T) {
 func TestStateComparisonCanBeLimitedToSelectedFields(t *testing.T) {
 	testenv.Slow(t)
 	t.Setenv("RSMTEST_SEEDS", "8")
-	require.Contains(t, failureWithBug(t, "cache"), "lookups")
+	message := failureWithBug(t, "cache")
+	require.Regexp(t, `(?s)tally.lookups\n.*synod:"cache"`, message)
+	require.NotContains(t, message, "hits")
 	rsmtest.Run(t, tallyWithBug("cache"), randomCommand, func(m *tally) any { return m.Counts },
 		func(m *tally) any { return m.Total })
 }

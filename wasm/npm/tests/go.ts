@@ -323,6 +323,18 @@ scenario("an unsorted snapshot is reported, and loses nothing", load("unsorted")
   await expectJournal(rig, "1/0/a;2/0/b;3/0/c;");
 });
 
+scenario("a field that Snapshot omits is reported, and kept", load("counting"), async (rig) => {
+  for (const command of "ab") await propose(rig, command);
+  await rig.platform.sleep(QUIET_MS);
+  assert.equal(await read(rig, "commands"), "2");
+  assert.match(await rig.problems(), /in the field journal.commands, so .* tag `synod:"cache"`/);
+  assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+  await assert.rejects(rig.group.recover(0), /a recovery would lose a field/);
+  rig.deploy(Plain);
+  await expectJournal(rig, "1/0/a;2/0/b;");
+  await saveOneCommand(rig);
+});
+
 scenario("a lossy Restore is reported in Go's terms", load("misreading"), async (rig) => {
   await propose(rig, "old");
   assert.match(await rig.problems(), /cannot be saved: the snapshot is different after Restore/);

@@ -95,8 +95,40 @@ void test("a field that save omits is reported", async () => {
       return ++this.calls;
     }
   }
+  assert.match((await failure({ class: Forgetful })).message, /lose data in the field calls/);
+});
+
+void test("a private field that save omits is reported if a result shows it", async () => {
+  class Forgetful extends Counter {
+    #calls = 0;
+    override apply(): number {
+      return ++this.#calls;
+    }
+  }
   assert.match((await failure({ class: Forgetful })).message, /disagree: outcome/);
 });
+
+for (const version of [0, 1])
+  void test(`an omitted field that no result shows is reported at version ${version}`, async () => {
+    class Auditing extends Counter {
+      static override version = version;
+      amounts: number[];
+      constructor(ctx: object, env: object) {
+        super(ctx, env);
+        this.amounts = [];
+      }
+      override apply(amount: number): number {
+        this.amounts.push(amount);
+        return super.apply(amount);
+      }
+    }
+    class Marked extends Auditing {
+      static caches = ["amounts"];
+    }
+    const { message } = await failure({ class: Auditing, runs: 1 });
+    assert.match(message, /`static caches = \["amounts"\]` in Auditing/);
+    await simulate({ class: Marked, command, runs: 1 });
+  });
 
 void test("a deploy that changes past commands is reported", async () => {
   class Doubling extends Counter {

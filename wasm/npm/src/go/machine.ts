@@ -68,6 +68,7 @@ class Machine implements Guest {
   readonly differenceAdvice =
     "Apply, Snapshot or Restore changed without a new version, Apply is not deterministic, " +
     "or a query changed the state";
+  readonly cacheAdvice = 'the struct tag `synod:"cache"`';
   queryVersion = 0;
   testsOnly = false;
   needsReload = false;
@@ -129,6 +130,17 @@ class Machine implements Guest {
 
   skipUsedSlots(): void {
     this.slot = slotAfterRestore(this.slot);
+  }
+
+  omittedIn(spare: Machine, version: number): string[] {
+    let summary: Uint8Array;
+    try {
+      summary = this.call("Fields", version);
+    } catch (error) {
+      throw this.halt("reading the machine's fields failed", error);
+    }
+    const names = new TextDecoder().decode(spare.call("Omitted", version, summary));
+    return names.split("\n").slice(0, -1);
   }
 
   describeChange(before: Saved, after: Saved): string | undefined {

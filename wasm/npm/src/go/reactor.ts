@@ -8,7 +8,8 @@ const HOST_MODULE = "synod1";
 const MAX_PRINTED_CHARACTERS = 64 << 10;
 const EMPTY = new Uint8Array();
 
-export type Method = "Start" | "VersionOf" | "Apply" | "Query" | "Snapshot" | "Restore";
+export type Method =
+  "Start" | "VersionOf" | "Apply" | "Query" | "Snapshot" | "Restore" | "Fields" | "Omitted";
 
 export interface Returned {
   number: number;
@@ -17,11 +18,13 @@ export interface Returned {
 
 /** Throws unless a Reactor can run the program. */
 export function checkProgram(program: WebAssembly.Module): void {
-  if (!WebAssembly.Module.exports(program).some(({ name }) => name === "_initialize"))
+  const exported = WebAssembly.Module.exports(program).map(({ name }) => name);
+  if (!exported.includes("_initialize"))
     throw new TypeError(
       "build the machine's program with GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared",
     );
-  if (!WebAssembly.Module.imports(program).some(({ module }) => module === HOST_MODULE))
+  const imported = WebAssembly.Module.imports(program).map(({ module }) => module);
+  if (!imported.includes(HOST_MODULE) || !exported.includes("synodFields"))
     throw new TypeError(
       "the machine's program must call durable.Register, from the same release as this package",
     );

@@ -92,6 +92,9 @@ export class Audit {
   record(check: Check): void {
     const { slot, digest } = check;
     if (slot === this.storedSlot) {
+      // The class now saves a field that it had omitted, so its digest rightly differs.
+      if (digest && this.stored?.omitted?.some((name) => !check.omitted?.includes(name)))
+        this.stored = this.store.set("check", { ...check, failures: this.stored.failures });
       this.repeated = check;
       this.report();
     }

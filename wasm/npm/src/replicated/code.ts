@@ -6,6 +6,7 @@ import { decode, encode, isPlainJson } from "./codec";
 import { difference, dropped } from "./digest";
 import { EFFECTS, type Effects } from "./effects";
 import { DEFERRED_UPDATE, GroupError, stateError } from "./errors";
+import { checkCaches, Fields } from "./fields";
 import { GUEST, type Guest, Halt } from "./guest";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
 
@@ -21,13 +22,14 @@ const MAX_TESTED_CHARACTERS = 10_000_000;
 const MAX_TESTED_WITHOUT_VERSION = 2_000_000;
 
 /** Marks the class Replicated itself, where the user's chain of classes ends. */
-export const ROOT = Symbol("Replicated");
+export const ROOT = Symbol.for("synod.root");
 
 export type Methods = Pick<api.Replicated, "apply" | "query" | "save" | "restore">;
 
 export interface Statics {
   name: string;
   version?: unknown;
+  caches?: unknown;
   versionOf?(command: unknown): number | undefined;
 }
 
@@ -58,6 +60,16 @@ export class Code {
   readonly version: number;
   /** Names a value that changed in the last test of a state in JSON, although no data was lost. */
   jsonWarning: string | undefined;
+  /** The fields that the last captured state does not bring back. */
+  omitted: string[] = [];
+  /** Whether it is too early to tell if the last captured state lacks a field. */
+  undecided = false;
+  /** A field has been omitted before, so even a large state must be compared. */
+  suspect = false;
+  private fields: Fields;
+  /** The number of commands that this instance has executed, and the version of the last one. */
+  private commands = 0;
+  private lastVersion = 0;
   private keptSpare: Code | undefined;
   private warnings = new Set<string>();
 
@@ -72,7 +84,9 @@ export class Code {
         throw new GroupError("setup", `${name} has no method ${method}`);
     if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 0)
       throw new GroupError("setup", `${name}.version must be a positive integer`);
+    checkCaches(statics);
     this.version = version;
+    this.fields = new Fields(user);
     this.effects?.checkSetup();
   }
 
@@ -112,7 +126,9 @@ export class Code {
 
   /** Returns another instance of the class, whose state can be replaced without harm. */
   spare(): Code {
-    return new Code(this.construct(), this.statics, this.construct);
+    const spare = new Code(this.construct(), this.statics, this.construct);
+    spare.suspect = this.suspect;
+    return spare;
   }
 
   /** Logs a warning, unless this instance has logged it before. */
@@ -123,6 +139,8 @@ export class Code {
   }
 
   apply(command: unknown, time: number, version: number): Outcome {
+    this.commands++;
+    this.lastVersion = version;
     return this.outcome("apply", version, () => this.user.apply(command, time, version));
   }
 
@@ -158,16 +176,19 @@ export class Code {
   /**
    * Returns the encoded state, after proving that a spare instance gets the same data from it.
    * `earlierSize` is the size of the last state that was saved or restored. Before a rise, which
-   * cannot be undone, the proof is never skipped.
+   * cannot be undone, the proof is never skipped. A field that `save` omits is no error here, so
+   * check `omitted` before the result replaces anything.
    */
   capture(version: number, earlierSize: number, rising: boolean): string | undefined {
+    this.omitted = [];
+    this.undecided = false;
     try {
       const saved = this.save(version);
       const text = toText(saved, version);
       const size = text?.length ?? 0;
       // The text keeps the time of each Date, and the last test has shown what becomes of them.
       const limit = this.version ? MAX_TESTED_CHARACTERS : MAX_TESTED_WITHOUT_VERSION;
-      const large = size > limit && !rising;
+      const large = size > limit && !rising && !this.suspect;
       const tested = large && !version && earlierSize > limit;
       if (tested && isPlainJson(saved, { dates: true })) return text;
       if (!version) this.jsonWarning = undefined;
@@ -179,6 +200,8 @@ export class Code {
       this.keptSpare = undefined;
       if (spare.guest) spare.guest.testsOnly = true;
       spare.restore(text && fromText(text, version), version);
+      // A guest's spare keeps its state only until it is saved.
+      const omittedByGuest = this.guest?.omittedIn(spare.guest!, version);
       const restored = spare.save(version);
       const changed = difference(saved, restored, ["state"]);
       // A method toJSON hides a lost number from `difference`.
@@ -187,6 +210,8 @@ export class Code {
       if (lost && guest)
         throw new Error(`${guest.roundTripProblem}: ${guest.describeChange(saved, restored)}`);
       if (lost) throw new Error(`${lost} is different after save and restore`);
+      this.omitted = omittedByGuest ?? this.omittedIn(spare, version, Boolean(changed));
+      this.suspect ||= this.omitted.length > 0;
       if (changed) {
         this.jsonWarning = `${changed} is different after save and restore, and so after a restart`;
         this.warn(this.jsonWarning);
@@ -198,6 +223,42 @@ export class Code {
         cause,
       });
     }
+  }
+
+  /** Names the fields that the last captured state lacks, and the remedies. */
+  get omission(): string | undefined {
+    const { omitted, guest, statics } = this;
+    if (!omitted.length) return undefined;
+    const fields = `${omitted.length > 1 ? "the fields" : "the field"} ${omitted.join(", ")}`;
+    const names = omitted.map((name) => JSON.stringify(name)).join(", ");
+    const mark = guest?.cacheAdvice ?? `\`static caches = [${names}]\` in ${statics.name}`;
+    return (
+      `a snapshot would lose data in ${fields}, so the log is kept, and will become full; ` +
+      `save and restore that data, or mark it as a cache with ${mark}`
+    );
+  }
+
+  /** Throws if the last captured state lacks a field. `use` says what the state is meant for. */
+  checkNothingOmitted(use: string): void {
+    const { omission } = this;
+    if (omission) throw stateError(`${use} would lose a field that is not saved`, omission);
+  }
+
+  private omittedIn(spare: Code, version: number, converted: boolean): string[] {
+    // That machine's state is its storage, and the user's fields may be lost, as in a plain object.
+    if (this.effects) return [];
+    let names = this.fields.omittedIn(spare.fields, version);
+    // A value that JSON changes is only a warning, so a field counts only if none of it is back.
+    if (converted && names.length) {
+      const { fields: initial } = this.spare();
+      names = names.filter((name) => spare.fields.equals(initial, name));
+    }
+    const omitted = names.filter(
+      (name) => !this.commands || !this.fields.holdsVersion(name, this.lastVersion),
+    );
+    // After one command, a counter of changes looks like a copy of version 1.
+    this.undecided = omitted.length < names.length && this.commands === 1;
+    return omitted;
   }
 
   /** Names a value that JSON changes, which is the usual reason why `restore` fails. */

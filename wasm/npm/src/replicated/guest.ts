@@ -11,6 +11,8 @@ export interface Guest {
   readonly roundTripProblem: string;
   /** Lists the mistakes that make states differ. */
   readonly differenceAdvice: string;
+  /** Says how to mark a field as a cache. */
+  readonly cacheAdvice: string;
   /** A query has destroyed the state, so the driver must rebuild it from storage. */
   readonly needsReload: boolean;
   /** The driver sets this to the version in effect before each query. */
@@ -19,6 +21,8 @@ export interface Guest {
   testsOnly: boolean;
   /** Makes the next command's slot higher than any that was issued before now. */
   skipUsedSlots(): void;
+  /** Returns the names of the fields that differ in a spare, which has just restored this state. */
+  omittedIn(spare: Guest, version: number): string[];
   /** Shows where two results of `save` first differ, if they do. */
   describeChange(before: unknown, after: unknown): string | undefined;
 }

@@ -52,6 +52,8 @@ export class State {
   /** Why the class cannot continue. The replica still votes and keeps its log. */
   halted: GroupError | undefined;
   unsavable: GroupError | undefined;
+  /** Names the fields that a snapshot would lose. The log is kept instead. */
+  private omission: string | undefined;
   /** Whether new entries get a seed. This stays true, or an outage would bring back the real clock. */
   usesSeeds: boolean;
   /** The latest check, and the size of the commands after it. */
@@ -75,6 +77,7 @@ export class State {
     this.machine = new Machine(code);
     this.audit = new Audit(store, code, this.machine);
     this.usesSeeds = store.get("usesSeeds") ?? false;
+    code.suspect ||= Boolean(store.get("check")?.omitted);
     const saved = store.snapshot();
     if (saved) this.load(saved.slot, saved.bytes);
   }
@@ -116,7 +119,8 @@ export class State {
 
   get problems(): string[] {
     const errors = [this.halted, this.unsavable].flatMap((error) => error?.message ?? []);
-    return [...errors, ...this.audit.problems, ...(this.jsonWarning ? [this.jsonWarning] : [])];
+    const warnings = [this.omission, this.jsonWarning].flatMap((text) => text ?? []);
+    return [...errors, ...this.audit.problems, ...warnings];
   }
 
   startUsingSeeds(): void {
@@ -134,6 +138,7 @@ export class State {
     const [, saved, ...records] = unpack(snapshot);
     if (!isFormat1(saved!)) this.store.upgrade();
     this.halted = this.unsavable = this.candidate = undefined;
+    this.omission = undefined;
     this.seen = this.logBytes = this.uncheckedBytes = 0;
     this.changed = false;
     this.attempt(() => this.machine.restore(saved!));
@@ -245,7 +250,7 @@ export class State {
     if (!agreed && (machine.version || !this.logIsLong)) return undefined;
     this.candidate = undefined;
     // Format 1 has no place for later entries, so the state is saved again.
-    const parts = machine.version ? candidate : this.trySave(() => [machine.save()]);
+    const parts = machine.version ? candidate : this.trySave(() => this.saveWhole());
     if (!parts || !this.worthSaving) return undefined;
     // The next start can repeat only a check that the snapshot does not skip.
     if (!machine.version && this.applied > this.checked.slot && !this.jsonWarning)
@@ -301,22 +306,38 @@ export class State {
   }
 
   private check(slot: number, replaying: boolean): void {
-    const { machine } = this;
+    const { machine, code } = this;
     const { version, failures } = machine.ledger;
     this.checked = { slot, version };
     this.uncheckedBytes = 0;
     this.candidate = undefined;
     const examine = () => {
       // The state passed this test before the restart, and callers are waiting.
-      if (replaying && slot === this.audit.storedSlot && !this.worthSaving)
+      if (replaying && slot === this.audit.storedSlot && !this.worthSaving && !code.suspect)
         return machine.digest();
-      const parts = [machine.save()];
+      const parts = this.saveWhole();
       if (this.worthSaving) this.candidate = parts;
       // A converted value rightly differs between replicas that restarted at different times.
       return this.jsonWarning ? undefined : machine.digest();
     };
     const digest = this.comparable ? this.trySave(examine) : undefined;
-    this.audit.record({ slot, version, classVersion: this.code.version, failures, digest });
+    const omitted = this.omission && { omitted: code.omitted };
+    this.audit.record({
+      slot,
+      version,
+      classVersion: code.version,
+      failures,
+      digest,
+      ...omitted,
+    });
+  }
+
+  /** Returns the first part of a snapshot, unless it might lose a field. */
+  private saveWhole(): Uint8Array[] | undefined {
+    const saved = this.machine.save();
+    this.omission = this.code.omission;
+    if (this.omission) this.code.warn(this.omission);
+    return this.omission || this.code.undecided ? undefined : [saved];
   }
 
   private trySave<T>(work: () => T): T | undefined {

@@ -32,6 +32,8 @@ export interface Check {
   failures: number;
   /** It is missing if the class cannot save the state in the form of `version`. */
   digest: string | undefined;
+  /** The fields that the class did not save, and that the digest therefore does not cover. */
+  omitted?: string[];
 }
 
 interface Facts {

@@ -23,10 +23,16 @@ const addedField = "pages=0;"
 type journal struct {
 	text    []byte
 	version int
+	// Only the variant "counting" changes this field, and no snapshot has it.
+	commands int
+	queries  int `synod:"cache"`
 }
 
 func (j *journal) Apply(slot uint64, command []byte) []byte {
 	j.text = fmt.Appendf(j.text, "%d/%d/", slot, j.version)
+	if variant == "counting" {
+		j.commands++
+	}
 	if variant == "crashing" {
 		crash(command)
 	}
@@ -51,6 +57,10 @@ func crash(how []byte) {
 }
 
 func (j *journal) query(query []byte) []byte {
+	j.queries++
+	if string(query) == "commands" {
+		return fmt.Append(nil, j.commands)
+	}
 	if string(query) == "version" {
 		return fmt.Append(nil, j.version)
 	}
