@@ -466,7 +466,7 @@ soak-seeds: bin/synod
 	bin/synod fuzz --witness --for $(SOAK)
 	bin/synod fuzz --adversary --for $(SOAK)
 	cd bin && ./synod fuzz --whole-node --for $(SOAK)
-	go test -count=1 -v -timeout 0 -run SimulatedGroups ./wasm/npm -simulate $(SOAK)
+	go test -count=1 -v -timeout 0 -run 'Simulated(Groups|Objects)' ./wasm/npm -simulate $(SOAK)
 
 ## soak-search: check the search's verdicts and the library's fixes against random runs
 oracle_tests := OracleRefutes|LibraryFixesHold

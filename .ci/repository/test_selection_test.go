@@ -194,6 +194,7 @@ var scriptTestGlobs = []string{
 	".ci/etcd3/*.test.mjs",            // in the Makefile
 	"playground/tests/unit/*.test.ts", // in playground/bundle
 	"wasm/npm/tests/replicated/*.ts",  // in wasm/npm/groups_test.go
+	"wasm/npm/tests/object/*.ts",      // in wasm/npm/object_test.go
 }
 
 func TestEveryJavaScriptTestFileIsRun(t *testing.T) {

@@ -11,19 +11,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This runs the files of tests/replicated in one process, whose argument is the folder testdata.
 func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 	t.Parallel()
+	runFolder(t, "tests/replicated")
+}
+
+// runFolder runs the files of a folder in one process, whose argument is the folder testdata.
+func runFolder(t *testing.T, folder string) {
 	dir := newProject(t)
 	here, err := filepath.Abs(".")
 	require.NoError(t, err)
-	files, err := filepath.Glob("tests/replicated/*.ts")
+	files, err := filepath.Glob(folder + "/*.ts")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 
 	var imports strings.Builder
 	for _, file := range files {
-		// That file needs the package of the previous release, so the next test runs it.
+		// That file needs the package of the previous release, so it has its own test.
 		if filepath.Base(file) != "mixed.ts" {
 			fmt.Fprintf(&imports, "import %q;\n", "./"+file)
 		}

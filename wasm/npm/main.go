@@ -87,7 +87,7 @@ func bundleEntryPoints(src, stage string, constants map[string]string) error {
 
 	return errors.Join(
 		runEsbuild(api.BuildOptions{
-			EntryPoints: []string{src + "/synod.ts", src + "/testing.ts"},
+			EntryPoints: []string{src + "/synod.ts", src + "/testing.ts", src + "/workers.ts"},
 			Outdir:      stage,
 			Define:      constants,
 			External:    []string{packageName, "node:*"},

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,9 +11,30 @@ import (
 
 func TestOrdinaryClassIsReplicatedOnSimulatedDurableObjects(t *testing.T) {
 	t.Parallel()
-	testdata, err := filepath.Abs("testdata")
-	require.NoError(t, err)
-	runScript(t, newProject(t), "objects", testdata)
+	runFolder(t, "tests/object")
+}
+
+func TestSimulatedObjectsAreLinearizable(t *testing.T) {
+	t.Parallel()
+	t.Log(runScript(t, newProject(t), "object-simulation", simulationArgs()...))
+}
+
+func TestSimulationFailsWithoutEachRuleForEffects(t *testing.T) {
+	t.Parallel()
+	t.Log(runScript(t, newProject(t), "object-simulation", "--mutants"))
+}
+
+func TestSimulationKitRunsAClassThatImportsTheRuntime(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	write(t, dir, "test.js", `import { DurableObject } from "cloudflare:workers";
+		import { simulateObject } from "`+packageName+`/testing";
+		class Counter extends DurableObject {
+			add(n) { this.ctx.storage.kv.put("n", (this.ctx.storage.kv.get("n") ?? 0) + n); }
+		}
+		console.log(await simulateObject({ class: Counter, call: () => ["add", 1], runs: 1 }));`)
+	output := run(t, dir, "node", "--import", packageName+"/testing/workers", "test.js")
+	require.Regexp(t, `commands: [1-9]`, output)
 }
 
 func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
@@ -34,7 +56,7 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	d.deploy(script)
 	require.Equal(t, "RangeError: A1 is taken", invoke("/hold", `"A1"`))
 
-	for _, use := range []string{"fetch", "timer", "binding", "imported", "sql", "sockets"} {
+	for use := range strings.FieldsSeq("fetch beacon timer binding imported sql sockets") {
 		require.Contains(t, invoke("/misuse", `"`+use+`"`), "a replicated class cannot use", use)
 	}
 	for _, method := range []string{"hold", "save", "restore"} {

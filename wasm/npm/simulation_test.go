@@ -11,8 +11,9 @@ import (
 )
 
 var (
-	simulateFor = flag.Duration("simulate", 0, "simulate Replicated on new seeds for this long")
-	onlySeed    = flag.Int("seed", 0, "simulate Replicated on this seed only, and print its steps")
+	simulateFor = flag.Duration("simulate", 0, "simulate new seeds for this long")
+	onlySeed    = flag.Int("seed", 0, "simulate this seed only, and print its steps")
+	runCount    = flag.Int("runs", 0, "simulate this many seeds, from 1 on")
 )
 
 // runScript runs tests/NAME.ts with Node in a project, and returns its output.
@@ -31,17 +32,23 @@ func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)
 	installPrevious(t, dir)
-	var args []string
+	t.Log(runScript(t, dir, "simulation", simulationArgs()...))
+}
+
+// simulationArgs selects the seeds of a simulation.
+func simulationArgs() []string {
 	switch {
 	case *onlySeed != 0:
-		args = []string{"--seed", fmt.Sprint(*onlySeed), "--runs=1", "--steps"}
+		return []string{"--seed", fmt.Sprint(*onlySeed), "--runs=1", "--steps"}
 	case *simulateFor > 0:
-		args = []string{"--seed", fmt.Sprint(rand.Int32()),
+		return []string{"--seed", fmt.Sprint(rand.Int32()),
 			"--seconds", fmt.Sprint(simulateFor.Seconds())}
+	case *runCount > 0:
+		return []string{"--runs", fmt.Sprint(*runCount)}
 	case soak:
-		args = []string{"--runs=100"}
+		return []string{"--runs=100"}
 	}
-	t.Log(runScript(t, dir, "simulation", args...))
+	return nil
 }
 
 func TestSimulationKitFindsPlantedBugs(t *testing.T) {

@@ -1,4 +1,4 @@
-// The test kit for classes that extend Replicated. It runs in Node. See REPLICATED-tutorial.md.
+// The test kit for replicated classes. It runs in Node. See REPLICATED-tutorial.md.
 
 import type { Replicated } from "./synod.js";
 
@@ -49,6 +49,55 @@ export interface SimulationOptions<A extends Replicated = Replicated, B extends 
   runs?: number;
 }
 
+/**
+ * Runs a plain class under `replicate`, with the faults of `simulate`. Each run deploys gradually,
+ * rolls back gradually and deploys at once, and repeats some calls with an idempotency key. It covers
+ * about two minutes of virtual time. It rejects with a SimulationError at the first seed that fails.
+ * A run fails unless all of the following hold:
+ *
+ * - The calls are linearizable: one run of each counts, on the keys that the one before it left.
+ * - No call is refused or exceeds a limit, and the invariant holds.
+ * - Old code never follows new code without a rollback.
+ * - After the faults, `status()` reports no problems, and any two objects can answer.
+ *
+ * If the class imports "cloudflare:workers", start Node with
+ * `--import @synodlab/synod/testing/workers`, or make that an alias in your test runner.
+ */
+export function simulateObject<A extends object, B extends object = A>(
+  options: ObjectSimulationOptions<A, B>,
+): Promise<Omit<SimulationReport, "restores">>;
+
+/** The name of a method of `T`, followed by its arguments. */
+export type CallOf<T> = object extends T
+  ? readonly [method: string, ...args: unknown[]]
+  : {
+      [Name in keyof T]: T[Name] extends (...args: infer Args) => unknown
+        ? readonly [Name, ...Args]
+        : never;
+    }[keyof T];
+
+/** One version of your plain class, and the calls that its callers make. */
+export interface ObjectWorkload<T extends object = object> {
+  /** The class that you pass to `replicate`. */
+  class: new (
+    ctx: never,
+    env: never,
+  ) => T;
+  call(random: Random): CallOf<T>;
+  /** Gets a copy of the keys after each write. Throw or return false to fail the run. */
+  // biome-ignore lint/suspicious/noExplicitAny: only your class knows the types of its values
+  invariant?(entries: Map<string, any>): unknown;
+}
+
+export interface ObjectSimulationOptions<A extends object = object, B extends object = A>
+  extends ObjectWorkload<A>,
+    Pick<SimulationOptions, "seed" | "runs"> {
+  /** The next version. By default, the same class is deployed as a new version. */
+  deploy?: ObjectWorkload<B>;
+  /** The Worker's variables. */
+  env?: object;
+}
+
 /** Makes choices that depend only on the run's seed. */
 export interface Random {
   /** Returns an integer from 0 to limit - 1. */
@@ -59,9 +108,9 @@ export interface Random {
 
 /** The totals of all runs. */
 export interface SimulationReport {
-  /** Commands that returned a result. */
+  /** Commands that returned a result. For `simulateObject`, these are the calls that wrote. */
   commands: number;
-  /** Commands for which `apply` threw an error. */
+  /** Commands for which `apply` or the method threw an error. */
   rejected: number;
   reads: number;
   faults: number;

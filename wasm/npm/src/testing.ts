@@ -1,7 +1,9 @@
 // The exports of @synodlab/synod/testing. They are documented in testing.d.ts.
 
+import { replicate } from "@synodlab/synod";
 import type * as api from "@synodlab/synod/testing";
 import { check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
+import { type ObjectPlan, runObjectTrial } from "./testing/object-trial";
 import { emptyReport, runTrial, SleepingTrial } from "./testing/trial";
 
 export { SimulationError } from "./testing/trial";
@@ -16,20 +18,48 @@ const WORKLOAD: Record<keyof api.Workload, Rule> = {
   invariant: FUNCTION,
 };
 
+const RUNS = { deploy: OBJECT, seed: integer(0), runs: integer(1) };
+
 const OPTIONS: Record<keyof api.SimulationOptions, Rule> = {
   ...WORKLOAD,
-  deploy: OBJECT,
-  seed: integer(0),
-  runs: integer(1),
+  ...RUNS,
 };
 
-export const simulate: typeof api.simulate = async (options) => {
+const OBJECT_WORKLOAD: Record<keyof api.ObjectWorkload, Rule> = {
+  class: FUNCTION,
+  call: FUNCTION,
+  invariant: FUNCTION,
+};
+
+function checkRuntime(): void {
   // There, a class extends the runtime's DurableObject, which a simulated object cannot construct.
   if (globalThis.navigator?.userAgent === "Cloudflare-Workers")
     throw new Error(
       "simulate cannot run in a Worker or in Cloudflare's Vitest plugin; give it a run of its own " +
         "in Node, such as `node test.js` or a Vitest project without that plugin",
     );
+}
+
+export const simulateObject: typeof api.simulateObject = async (options) => {
+  checkRuntime();
+  checkOptions(options, { ...OBJECT_WORKLOAD, ...RUNS, env: OBJECT });
+  const { seed = 1, runs = 10, env = {}, deploy, ...first } = options;
+  const next = { ...(deploy ?? first) };
+  checkOptions(next, OBJECT_WORKLOAD);
+  for (const [prefix, workload] of [["", first] as const, ["deploy.", next] as const]) {
+    check(`${prefix}class`, workload.class, FUNCTION);
+    check(`${prefix}call`, workload.call, FUNCTION);
+    replicate<object>(workload.class); // refuses a class that cannot be replicated
+  }
+  const report = emptyReport();
+  for (let run = 0; run < runs; run++)
+    await runObjectTrial({ seed: seed + run, first, next, env, replicate } as ObjectPlan, report);
+  const { restores: _, ...totals } = report;
+  return totals;
+};
+
+export const simulate: typeof api.simulate = async (options) => {
+  checkRuntime();
   checkOptions(options, OPTIONS);
   const { seed = 1, runs = 10, deploy } = options;
   if (deploy) checkOptions(deploy, WORKLOAD);

@@ -26,6 +26,7 @@ class Seats extends DurableObject {
     this.kv.put("misused", true);
     const uses = {
       fetch: () => fetch("data:,"),
+      beacon: () => navigator.sendBeacon("data:,"),
       timer: () => scheduler.wait(1),
       binding: () => this.env.SEATS.getByName("other"),
       imported: () => importedEnv.SEATS.getByName("other"),

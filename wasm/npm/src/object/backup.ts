@@ -32,6 +32,7 @@ export const toBackup: typeof api.toBackup = (entries, options = {}) => {
     );
   // Any head but an empty group's will do. A fixed one lets a caller repeat an interrupted import.
   table.head = 1;
+  table.changes = 1;
   if (options.alarm) table.alarm = { at: options.alarm, retries: 0 };
   const state = table.save();
   return writeBackup({

@@ -57,6 +57,9 @@ const BLOCKED_GLOBALS = SENDERS.map(
   (name): Replacement => [globalThis, name, blocked(name, class {})],
 );
 
+if (globalThis.navigator)
+  BLOCKED_GLOBALS.push([navigator, "sendBeacon", blocked("sendBeacon", class {})]);
+
 /** Runs the user's code on the storage of `owner`. `env` also replaces the one that it can import. */
 export function confine<T>(owner: object, env: object, work: () => T): T {
   const call: typeof running = { owner };

@@ -22,9 +22,9 @@ export class Callers {
   #calls = 0;
 
   constructor(
-    private platform: Platform,
-    private history: History,
-    private report: api.SimulationReport,
+    protected platform: Platform,
+    protected history: History,
+    protected report: api.SimulationReport,
     public workload: api.Workload,
     public groupName: string,
   ) {
@@ -53,7 +53,7 @@ export class Callers {
       while (going()) {
         const timeoutMs = random.pick([1000, 5000]);
         if (scheduler.now >= this.pausedUntil)
-          await (random.chance(0.6) ? this.propose(timeoutMs) : this.#read(timeoutMs));
+          await (random.chance(0.6) ? this.propose(timeoutMs) : this.read(timeoutMs));
         await platform.sleep(1 + random.below(pauseMs));
       }
     });
@@ -81,7 +81,7 @@ export class Callers {
     return true;
   }
 
-  async #read(timeoutMs: number): Promise<void> {
+  protected async read(timeoutMs: number): Promise<void> {
     const [id, before] = [String(++this.#calls), this.history.acknowledged];
     const { query } = this.workload;
     const call: Call = query ? { id, value: query(this.platform.random) } : { id, probe: true };

@@ -38,6 +38,30 @@ async function crashVoters(trial: Trial): Promise<void> {
   await callers.propose(5000);
 }
 
+/**
+ * Leaves a deposed leader with votes for more slots than its successor fills, and then lets it take
+ * part in the next election. That brings back entries whose predecessors were never chosen.
+ */
+export async function reviveOldVotes(trial: Trial): Promise<void> {
+  const { platform, callers, objects } = trial;
+  const { network } = platform;
+  network.heal();
+  callers.pausedUntil = platform.scheduler.now + 6000;
+  const { leader = 0 } = await callers.group.status();
+  const old = objects[leader]!;
+  const others = objects.filter((object) => object !== old);
+  isolateFromPeers(trial, old);
+  for (const { name } of others) network.cut("burst", name);
+  const burst = () => Promise.all(Array.from({ length: 12 }, () => callers.propose(300)));
+  await platform.spawn({ name: "burst", skewMs: 0 }, burst);
+  network.isolate(old.name);
+  await callers.propose(5000);
+  network.heal();
+  network.isolate(trial.random.pick(others).name);
+  for (const object of objects) object.evict();
+  await callers.propose(5000);
+}
+
 /** Most faults end within seconds. This one lasts, so that a slow leader has time to hand over. */
 async function slowDown({ platform, random }: Trial, { name }: SimulatedObject): Promise<void> {
   platform.network.heal();

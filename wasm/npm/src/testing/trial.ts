@@ -83,10 +83,8 @@ export class Trial {
     const { random, network, scheduler } = platform;
     this.random = random;
     this.history = new History(scheduler);
-    this.callers = new Callers(platform, this.history, report, plan.first, `group${plan.seed}`);
-    this.#codes = new Map(
-      [plan.first, plan.next].map((w) => [w, observed(w, this.history, report)]),
-    );
+    this.callers = this.createCallers(`group${plan.seed}`);
+    this.#codes = new Map([plan.first, plan.next].map((w) => [w, this.createCode(w)]));
     platform.deploy(this.#codes.get(plan.first)!);
     this.objects = [0, 1, 2].map((node) => platform.object(`${this.callers.groupName}/${node}`));
 
@@ -94,6 +92,14 @@ export class Trial {
     network.latencyMs = () => latency * (0.5 + random.fraction());
     network.bytesPerMs = random.pick([2500, 125_000]);
     platform.commitMs = () => commit * (0.5 + random.fraction()) * (random.chance(0.01) ? 10 : 1);
+  }
+
+  protected createCallers(groupName: string): Callers {
+    return new Callers(this.platform, this.history, this.report, this.plan.first, groupName);
+  }
+
+  protected createCode(workload: api.Workload): Code {
+    return observed(workload, this.history, this.report);
   }
 
   async run(): Promise<void> {

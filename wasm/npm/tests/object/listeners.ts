@@ -1,7 +1,7 @@
 // Tests `listen`, with a socket in the place of the browser's.
 
 import assert from "node:assert/strict";
-import { listen } from "@synodlab/synod";
+import { listen, toBackup } from "@synodlab/synod";
 import { type Socket, socketOf } from "../../src/replicated/runtime";
 import type { Platform } from "../../src/testing/platform";
 import { NODES, QUIET_MS, scenario } from "../replicated/fixtures";
@@ -58,6 +58,21 @@ scenario(
     assert.equal(await browser.news(100_000), "changed");
   },
 );
+
+scenario("a listener of an empty group hears of an import", STORE, async (rig, p) => {
+  const browser = await open(p);
+  await rig.group.import(toBackup([["k", 1]]));
+  assert.equal(await browser.news(), "changed");
+});
+
+scenario("a listener stays connected while distant replicas fall asleep", STORE, async (_, p) => {
+  const browser = await open(p);
+  p.network.latencyMs = () => 100 + p.random.below(100);
+  for (let i = 0; i < 5; i++) {
+    await client(p).add();
+    assert.equal(await browser.news(QUIET_MS), "changed");
+  }
+});
 
 scenario("no notice precedes a chosen write", STORE, async (rig, p) => {
   await client(p).add();

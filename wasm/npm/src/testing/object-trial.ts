@@ -1,0 +1,109 @@
+// A run of the simulation for a class from `replicate`. Its rounds and faults are those of trial.ts.
+
+import { type replicate, stub } from "@synodlab/synod";
+import type * as api from "@synodlab/synod/testing";
+import { reason } from "../error";
+import { Callers } from "./callers";
+import { FAULTS, reviveOldVotes } from "./faults";
+import type { Outcome } from "./history";
+import type { Code } from "./object";
+import { type Request, recorded } from "./recorded";
+import { Runs } from "./runs";
+import { type Plan, runTrial, Trial } from "./trial";
+
+/** The second size needs the route for large answers, and the third needs several entries. */
+const PADDINGS: number[] = [...Array(10).fill(0), 2000, 21_000];
+
+type Recorded = InstanceType<ReturnType<typeof recorded>>;
+
+class ObjectCallers extends Callers {
+  readonly runs = new Runs(this.history);
+  #calls = 0;
+
+  override async probe(): Promise<void> {
+    if (!(await this.#call([], 30_000))) throw new Error("the group answers no calls");
+  }
+
+  override propose(timeoutMs: number): Promise<boolean> {
+    const workload = this.workload as unknown as api.ObjectWorkload;
+    return this.#call([...workload.call(this.platform.random)], timeoutMs);
+  }
+
+  protected override async read(timeoutMs: number): Promise<void> {
+    await this.propose(timeoutMs);
+  }
+
+  /** Makes a call, and reports whether it was answered. */
+  async #call(call: unknown[], timeoutMs: number): Promise<boolean> {
+    const { platform, runs, report } = this;
+    const [id, { floor }] = [String(++this.#calls), runs];
+    const request: Request = { id, call, padding: platform.random.pick(PADDINGS) };
+    // With an idempotency key, a repeated call must get the same run.
+    const key = platform.random.chance(0.2) ? id : undefined;
+    const client = stub<Recorded>(platform.namespace, this.groupName, { timeoutMs, key });
+    let answered = false;
+    for (let copies = key ? 2 : 1; copies > 0; copies--) {
+      const answer = await client.call(request).then(
+        ({ number, result }): [number, Outcome] => [number, { result }],
+        (error) => this.#toAnswer(error),
+      );
+      if (!answer) continue;
+      const { outcome, wrote } = runs.answered(id, floor, ...answer);
+      if (!answered) report["error" in outcome ? "rejected" : wrote ? "commands" : "reads"]++;
+      answered = true;
+    }
+    return answered;
+  }
+
+  #toAnswer(error: Error & { number?: number }): [number, Outcome] | undefined {
+    if (error.number !== undefined) return [error.number, { error: error.message }];
+    if (error.name !== "UnavailableError") this.history.fail(`a call failed: ${reason(error)}`);
+    return undefined;
+  }
+}
+
+export interface ObjectPlan {
+  seed: number;
+  first: api.ObjectWorkload;
+  /** It must be another object than `first`, even if it has the same class. */
+  next: api.ObjectWorkload;
+  env: object;
+  replicate: typeof replicate;
+}
+
+export function runObjectTrial(plan: ObjectPlan, report: api.SimulationReport): Promise<Trial> {
+  /** The workload of each deploy so far. */
+  const deploys: unknown[] = [plan.first];
+
+  class ObjectTrial extends Trial {
+    protected override faults = { ...FAULTS, "revive old votes in the group of": reviveOldVotes };
+
+    protected override createCallers(groupName: string): Callers {
+      Object.assign(this.platform.env, plan.env);
+      return new ObjectCallers(this.platform, this.history, report, this.plan.first, groupName);
+    }
+
+    protected override createCode(workload: object): Code {
+      const { runs } = this.callers as ObjectCallers;
+      const deploy = () => deploys.lastIndexOf(workload);
+      return plan.replicate(recorded(workload as api.ObjectWorkload, runs, deploy));
+    }
+
+    override async run(): Promise<void> {
+      const { first, next } = this.plan;
+      await this.checkRecovery(first);
+      deploys.push(next);
+      await this.round(next, next);
+      deploys.push(first);
+      await this.round(first, first);
+      // Unlike a class with versions, this one must also work after a rollback.
+      await this.checkRecovery(first);
+      deploys.push(next);
+      await this.deployAndRead(next);
+      await this.checkIdle();
+      await this.checkEachPair();
+    }
+  }
+
+  return runTrial(plan as unknown as Plan, report, ObjectTrial);
+}

@@ -1,0 +1,113 @@
+// Wraps a plain class so that it reports each run of a method. The state gets one more key, which
+// names the last run that wrote. That key is absent while the user's code runs.
+
+import { isDeepStrictEqual } from "node:util";
+import type * as api from "@synodlab/synod/testing";
+import { reason } from "../error";
+import type { Outcome } from "./history";
+import type { Run, Runs } from "./runs";
+
+const MARK = "\0simulation";
+
+export interface Request {
+  id: string;
+  /** The method and its arguments. A probe has none, and does not reach the user's class. */
+  call: unknown[];
+  /** Enlarges the effect of a call that writes, or else its answer. */
+  padding: number;
+}
+
+interface Context {
+  storage: {
+    kv: Pick<Map<string, unknown>, "get" | "delete"> & {
+      put(key: string, value: unknown): void;
+      list(): Iterable<[string, unknown]>;
+    };
+  };
+}
+
+function attempt(work: () => unknown): Outcome {
+  try {
+    return { result: work() };
+  } catch (error) {
+    return { error: reason(error) };
+  }
+}
+
+/** `deploy` returns the number of the latest deploy of this class. */
+export function recorded(workload: api.ObjectWorkload, runs: Runs, deploy: () => number) {
+  class Recorded {
+    #user: Record<string, (...args: unknown[]) => unknown> | undefined;
+    /** The last run whose writes this instance's fields may hold. */
+    #latest: Run | undefined;
+
+    constructor(
+      private ctx: Context,
+      private env: object,
+    ) {}
+
+    call(request: Request) {
+      const [number, outcome] = this.#run(request, false);
+      if ("error" in outcome) throw Object.assign(new Error(outcome.error), { number });
+      const padding = runs.get(number)!.wrote ? "" : "x".repeat(request.padding);
+      return { number, result: outcome.result, padding };
+    }
+
+    alarm(info: object): void {
+      const request = { id: crypto.randomUUID(), call: ["alarm", info], padding: 0 };
+      const [, outcome] = this.#run(request, true);
+      if ("error" in outcome) throw new Error(outcome.error);
+    }
+
+    #run({ id, call, padding }: Request, isAlarm: boolean): [number, Outcome] {
+      const { kv } = this.ctx.storage;
+      const mark = kv.get(MARK) as [number, string] | undefined;
+      const parent = runs.get(mark?.[0]);
+      kv.delete(MARK);
+      const before = new Map(kv.list());
+      let violation: string | undefined;
+      if (!isDeepStrictEqual(before, parent?.entries ?? new Map()))
+        violation = "the keys differ from those that the last write left";
+      if (this.#user && this.#latest !== parent) violation = "the instance is from another state";
+
+      const outcome = attempt(() => this.#invoke(structuredClone(call)));
+      const after = new Map(kv.list());
+      const wrote = isAlarm || !isDeepStrictEqual(before, after);
+      const run: Run = {
+        id,
+        call,
+        outcome: "error" in outcome ? outcome : this.#copy(outcome),
+        parent,
+        wrote,
+        position: (parent?.position ?? 0) + Number(wrote),
+        entries: wrote ? after : (parent?.entries ?? after),
+        deploy: deploy(),
+        violation: violation ?? (wrote ? this.#checkInvariant(after) : undefined),
+      };
+      const number = runs.add(run);
+      this.#latest = wrote ? run : parent;
+      if (wrote) kv.put(MARK, [number, "x".repeat(padding)]);
+      else if (mark) kv.put(MARK, mark);
+      return [number, outcome];
+    }
+
+    #invoke([method, ...args]: unknown[]): unknown {
+      if (method === undefined) return undefined;
+      this.#user ??= Reflect.construct(workload.class, [this.ctx, this.env]);
+      return this.#user![method as string]!(...args);
+    }
+
+    #copy(outcome: Outcome): Outcome {
+      // The package refuses a result that cannot be copied, with a better message.
+      const copy = attempt(() => structuredClone(outcome));
+      return "result" in copy ? (copy.result as Outcome) : outcome;
+    }
+
+    #checkInvariant(entries: Map<string, unknown>): string | undefined {
+      const outcome = attempt(() => workload.invariant?.(structuredClone(entries)));
+      if ("error" in outcome) return `the invariant fails: ${outcome.error}`;
+      return outcome.result === false ? "the invariant returns false" : undefined;
+    }
+  }
+  return Object.defineProperty(Recorded, "name", { value: workload.class.name });
+}
