@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -85,4 +86,28 @@ func TestPlayGivesItsPageThePublicURL(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t, "--nodes=1", "--public-url=https://example.org/synod/")
 	require.Contains(t, fetch(t, p.pageURL), `"public-url" content="https://example.org/synod/"`)
+}
+
+// A node's own page would save its history, and with it the keys and values of the live feed.
+func TestNodesOfPlaySendBrowsersToItsPage(t *testing.T) {
+	t.Parallel()
+	p := startPlay(t, "--nodes=1")
+	host, clientPort, err := net.SplitHostPort(p.nodes(t)[0].Client)
+	require.NoError(t, err)
+	port, err := strconv.Atoi(clientPort)
+	require.NoError(t, err)
+	node := "http://" + net.JoinHostPort(host, strconv.Itoa(port+2))
+
+	for path, want := range map[string]string{
+		"/":           p.pageURL,
+		"/index.html": p.pageURL,
+		"/healthz":    node + "/healthz",
+	} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, node+path, nil)
+		require.NoError(t, err)
+		answer, err := http.DefaultClient.Do(request)
+		require.NoError(t, err)
+		require.NoError(t, answer.Body.Close())
+		require.Equal(t, want, answer.Request.URL.String(), path)
+	}
 }

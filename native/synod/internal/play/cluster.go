@@ -38,6 +38,8 @@ type localCluster struct {
 	dir   string
 	log   *lineWriter
 	nodes []*localNode
+	// pageURL is the address of the page. It must be set before a node starts.
+	pageURL string
 
 	incidents *incidents
 	evidence  evidence
@@ -319,9 +321,8 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 	}
 	if c.flags.showValuesInTrace {
 		args = append(args, "--trace-values")
-	}
-	if c.flags.showValuesInPage {
-		args = append(args, "--page-values")
+	} else if c.flags.showValuesInPage {
+		args = append(args, "--play-page", c.pageURL)
 	}
 
 	return args

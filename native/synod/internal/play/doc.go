@@ -25,6 +25,9 @@
 //
 // # Endpoints
 //
+// A node's own HTTP port redirects browsers to the page of `synod play`, unless --trace-values is
+// given. Only that page keeps the keys and values that it shows out of everything that it saves.
+//
 // `synod play` accepts connections only from the local machine, but from any user there. It
 // forwards a node's endpoints to node 1, and serves these itself:
 //

@@ -210,6 +210,7 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 	}
 	cluster := newLocalCluster(f, dir, log)
 	defer cluster.close()
+	cluster.pageURL = "http://" + page.Addr().String() + "/"
 	// The ports come first, so that a busy one leaves no data directory behind.
 	if err := cluster.openPorts(ports); err != nil {
 		return err

@@ -52,7 +52,7 @@ type serveFlags struct {
 	showValuesInTrace                  bool
 
 	exitOnStdinEOF, inheritSockets bool
-	showValuesInPage               bool
+	playPageURL                    string
 
 	folder            string // the folder that --config names, if any
 	record            *recordKeeper
@@ -219,9 +219,9 @@ func (f *serveFlags) register(c *cobra.Command) {
 		"stop when standard input is closed")
 	flags.BoolVar(&f.inheritSockets, "inherit", false,
 		"use the inherited file descriptors 3, 4 and 5 as the client, peer and HTTP listeners")
-	flags.BoolVar(&f.showValuesInPage, "page-values", false,
-		"show keys and values in the web page and /trace, but do not record them")
-	for _, own := range []string{"until-stdin-ends", "inherit", "page-values"} { // only for 'synod play'
+	flags.StringVar(&f.playPageURL, "play-page", "",
+		"show keys and values in /trace for the page at `URL`, but do not record them")
+	for _, own := range []string{"until-stdin-ends", "inherit", "play-page"} { // only for 'synod play'
 		if err := flags.MarkHidden(own); err != nil {
 			panic(err) // the flag is defined above
 		}
@@ -258,6 +258,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		inheritSockets:        f.inheritSockets,
 		pprof:                 f.pprof,
 		playgroundURL:         f.playgroundURL,
+		playPageURL:           f.playPageURL,
 		allowedHTTPHosts:      f.allowedHTTPHosts,
 		watchProgressInterval: f.watchProgressInterval,
 		serveKVOverHTTP:       f.serveKVOverHTTP,
@@ -364,7 +365,7 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 		Beat:              f.heartbeatInterval,
 		Record:            f.recordingFile,
 		TraceValues:       f.showValuesInTrace,
-		FeedValues:        f.showValuesInPage,
+		FeedValues:        f.playPageURL != "",
 		WitnessSecretFile: f.witnessSecretFile,
 		Name:              f.nodeName,
 		Priority:          f.leaderPriority,

@@ -46,6 +46,7 @@ type serverConfig struct {
 	advertiseClientURLs   []string
 	peerHTTPAddrs         map[paxos.NodeID]string
 	playgroundURL         string
+	playPageURL           string   // the page of `synod play`, if it replaces this node's own
 	allowedHTTPHosts      []string // additional host names of this machine
 	serveKVOverHTTP       bool     // the HTTP port also serves /kv
 	redirectClients       bool
@@ -298,6 +299,10 @@ func (s *server) serve(p *serverConfig) {
 		options.Pipeline = nil
 	}
 	s.webUIServer = web.Server(options)
+	// The node's own page would save and share the keys and values that the live feed then has.
+	if p.playPageURL != "" {
+		s.webUIServer.Handler = withPageAt(p.playPageURL, s.webUIServer.Handler)
+	}
 	s.metricsServer = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics})
 
 	servers := [...]*http.Server{
@@ -327,6 +332,16 @@ func withPprof(rest http.Handler) http.Handler {
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	return mux
+}
+
+// withPageAt redirects the requests for the web page to another address.
+func withPageAt(url string, rest http.Handler) http.Handler {
+	redirect := http.RedirectHandler(url, http.StatusFound)
+	mux := http.NewServeMux()
+	mux.Handle("/", rest)
+	mux.Handle("/{$}", redirect)
+	mux.Handle("/index.html", redirect)
 	return mux
 }
 
