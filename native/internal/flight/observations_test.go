@@ -78,6 +78,25 @@ func TestSuspendedProcessIsPausedUntilItIsKilled(t *testing.T) {
 	require.NotContains(t, text, "continues")
 }
 
+func TestExitIsReportedAlthoughItsEventsAreGone(t *testing.T) {
+	c := newObservedCluster()
+	kept := c.recordings
+	c.run(5 * time.Second)
+	c.kill(2)
+	c.run(5 * time.Second)
+	c.restart(2)
+	c.recordings[2].Dead = false
+	c.run(2 * time.Second)
+	require.NotContains(t, c.observedAccount(), "gap")
+
+	for node := range c.recordings {
+		c.recordings[node].Events = kept[node].Events
+	}
+	c.run(5 * time.Second)
+	require.Contains(t, c.observedAccount(),
+		"10:09:10.0  Node 2 is killed, and restarts later during a gap in its recording.")
+}
+
 func TestSurvivorOfANewClusterIsNotSaidToHaveANewDisk(t *testing.T) {
 	c := newScriptedCluster()
 	c.note(3, "starts")

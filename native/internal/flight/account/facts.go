@@ -125,6 +125,7 @@ func (h *History) facts(since Time) []*fact {
 	for _, n := range h.nodes {
 		all = append(all, h.pauseFacts(n)...)
 		all = append(all, n.remarkFacts()...)
+		all = append(all, n.unrecordedExitFacts()...)
 		for i, p := range n.processes {
 			all = append(all, h.startFacts(n, p, i > 0)...)
 			all = append(all, h.endFacts(n, p)...)

@@ -90,6 +90,31 @@ func (n *node) remarkFacts() (all []*fact) {
 	return all
 }
 
+// unrecordedExitFacts reports the exits that fall into a gap of the recording, together with the
+// next start. The events on both sides of such a gap look like those of one process.
+func (n *node) unrecordedExitFacts() (all []*fact) {
+	for _, exit := range n.Observed.Exits {
+		at := exit.At - n.Ahead
+		p := n.processAt(at)
+		if p == nil || at >= p.last || n.covered.contains(at) {
+			continue
+		}
+
+		verb := "exits"
+		if exit.IsKilled {
+			verb = "is killed"
+		}
+		all = append(all, &fact{
+			at:       at,
+			topic:    observations,
+			nodes:    []uint8{n.Node},
+			singular: "{nodes} " + verb + ", and restarts later during a gap in its recording",
+			isFault:  true,
+		})
+	}
+	return all
+}
+
 // LastStart returns when a node's newest process has started, if its recording shows that.
 func (h *History) LastStart(id uint8) (at Time, isKnown bool) {
 	n := h.node(id)
