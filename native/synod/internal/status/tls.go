@@ -93,7 +93,7 @@ func (s *survey) revocationConditions() (set health.Set) {
 	var notes health.Set
 	for _, id := range slices.Sorted(maps.Keys(s.Answers)) {
 		switch self := s.Answers[id].Self; {
-		case self == nil || self.TLS == nil:
+		case self.TLS == nil: // it has no certificate for its clients, or uses package rsm
 			if lacksEntries(nil, s.local.revocations) { // otherwise it has nothing to miss
 				notes.Add(health.RevocationsUnknown.New().About(paxos.NodeID(id)))
 			}

@@ -26,7 +26,7 @@ func TestStatusComparesRevocationLists(t *testing.T) {
 		want         health.Name
 		advice       string
 	}{
-		"equal":           {current, current, health.RevocationsUnknown, "upgrade"},
+		"equal":           {current, current, health.RevocationsUnknown, "rsm"},
 		"only reissued":   {list("a", 4, "x"), list("a", 2, "x"), health.RevocationsUnknown, ""},
 		"another CA":      {nil, list("b", 1, ""), "", ""},
 		"behind its peer": {nil, list("a", 1, ""), health.RevocationsOutdated, "synod status"},
@@ -38,7 +38,7 @@ func TestStatusComparesRevocationLists(t *testing.T) {
 		"old folder":      {list("a", 2, ""), current, health.LocalRevocationsOutdated, "merge"},
 		"lost list":       {lists{}, current, health.LocalRevocationsOutdated, "merge"},
 	} {
-		s := healthySurvey() // node 1 reports no lists, like an older release
+		s := healthySurvey() // node 1 reports no lists, like a server of package rsm
 		s.local.isAdmin = c.admin != nil
 		s.local.revocations = c.admin
 		s.Answers[2].Self.TLS = &adminapi.TLSState{VerifiesClients: true, Revocations: current}
