@@ -69,8 +69,6 @@ var registerModel = porcupine.Model{
 
 // history records the operations of several concurrent callers.
 type history struct {
-	hasOlderNodes bool // whether the cluster began with a node of an earlier release
-
 	mu            sync.Mutex
 	begin         time.Time
 	ops           []porcupine.Operation
@@ -148,10 +146,6 @@ func (h *history) runCaller(ctx context.Context, client *clientv3.Client, number
 			check := kvRequest{kind: "compare", key: r.key, old: r.new}
 			for range clusterSize - 1 {
 				h.record(number, check, func() (kvOutcome, error) {
-					if h.hasOlderNodes {
-						// Up to 0.8, only an operation makes a transaction linearizable.
-						return commitIfOld(one, client, check, clientv3.OpGet(r.key))
-					}
 					return commitIfOld(one, client, check)
 				})
 			}
@@ -322,7 +316,7 @@ func checkUnderFaults(t *testing.T, c *processCluster, disturb func(*history)) {
 	c.startAll()
 	c.leader()
 	h := &history{begin: time.Now(), ackedKeys: map[string]string{},
-		outcomeCounts: map[string]int{}, hasOlderNodes: c.programs != [clusterSize]string{}}
+		outcomeCounts: map[string]int{}}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup

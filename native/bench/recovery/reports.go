@@ -151,7 +151,7 @@ func (r *round) checkNote(ctx context.Context) error {
 	case !a.Healthy || !named:
 		return fmt.Errorf("expected only the note %v, but got %q and %q", r.row.shows.note,
 			a.Problems, a.Notes)
-	case a.Leader == victim && r.OtherPrograms[r.victims[0]] == "": // older releases keep leading
+	case a.Leader == victim:
 		return fmt.Errorf("node %d still leads", victim)
 	}
 	return nil
@@ -185,9 +185,6 @@ const readPatience = 3 * sec
 
 // checkProbes compares the probes of node i with what a client experiences there.
 func (r *round) checkProbes(ctx context.Context, i int) error {
-	if r.OtherPrograms[i] != "" {
-		return nil
-	}
 	requests, cancel := context.WithTimeout(ctx, readPatience)
 	defer cancel()
 	readErr := r.call(requests, i, func(ctx context.Context, kv pb.KVClient) error {

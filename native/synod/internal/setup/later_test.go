@@ -147,7 +147,7 @@ func TestRestoreSparesAFolderWhoseDataIsElsewhere(t *testing.T) {
 		require.ErrorContains(t, runInit("--restore z"), data)
 	}))
 
-	// Release 0.6 leaves no record, so there must be a way back.
+	// A node may be running without a record, so there must be a way back.
 	require.NoError(t, os.Remove(record))
 	before := filesIn(t, ".")
 	require.NoError(t, runInit("--restore z"))

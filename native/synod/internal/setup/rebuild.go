@@ -73,8 +73,8 @@ func (p *plan) ChangesAddresses() bool {
 	return !slices.Contains(p.Old, p.New[0])
 }
 
-// saveSettings keeps a copy of the settings whose addresses are about to change. A node of release
-// 0.6 leaves no record, so it may be using a folder that looks unused.
+// saveSettings keeps a copy of the settings whose addresses are about to change. A folder that
+// looks unused may be in use, because a node keeps running if it cannot write its record.
 func (p *plan) saveSettings(out io.Writer) error {
 	if !p.ChangesAddresses() {
 		return nil
