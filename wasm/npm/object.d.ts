@@ -55,6 +55,11 @@ export type Stub<T> = {
 type Bound<Namespace> = Namespace extends DurableObjectNamespace<infer T> ? T : unknown;
 type Plain<T> = T extends { readonly [PLAIN]: infer Class } ? Class : T;
 
+/** A binding of type `any`, as in JavaScript without annotations, has a stub of that type too. */
+type StubOfBinding<Namespace> = unknown extends Namespace
+  ? Namespace
+  : Stub<Plain<Bound<Namespace>>>;
+
 export interface StubOptions extends GroupOptions {
   /**
    * An idempotency key of up to 256 characters. For ten minutes, the same call with the same key
@@ -74,7 +79,7 @@ export function stub<T = never, Namespace extends object = object>(
   namespace: Namespace,
   name: string,
   options?: StubOptions,
-): Stub<Plain<[T] extends [never] ? Bound<Namespace> : T>>;
+): [T] extends [never] ? StubOfBinding<Namespace> : Stub<Plain<T>>;
 
 /**
  * Answers a browser's request for a WebSocket that follows a group. Call it in a Worker's fetch
