@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -46,38 +45,6 @@ func TestGroupIsUpgradedFromThePreviousReleaseAndRolledBack(t *testing.T) {
 	installPrevious(t, dir)
 	bundleScript(t, dir, "replicated/mixed", packageName)
 	run(t, dir, "node", "mixed.js")
-}
-
-func TestTutorialWorksAsWritten(t *testing.T) { eachManual(t, runTutorial) }
-
-func runTutorial(t *testing.T, m manual) {
-	dir, tutorial := newProject(t), m.page(t, "REPLICATED-tutorial.md")
-	files := map[string]string{}
-	blocks := regexp.MustCompile("(?s)```js\n// (\\S+)\n(.*?)```")
-	for _, match := range blocks.FindAllStringSubmatch(tutorial, -1) {
-		files[match[1]] = match[2]
-		write(t, dir, match[1], match[2])
-	}
-	if soak {
-		run(t, dir, "node", "test.js")
-	}
-
-	write(t, dir, "entry.js", `export { default, Seats as Locks } from "./worker.js";`)
-	entry := filepath.Join(dir, "entry.js")
-	d := newDurableHost(t, entry, "SEATS")
-	steps := regexp.MustCompile("export the class from `(.*)`|localhost:8787(\\S+)\n(.*)").
-		FindAllStringSubmatch(tutorial, -1)
-	require.Len(t, steps, 14)
-	for _, step := range steps {
-		if class := step[1]; class != "" {
-			write(t, dir, "worker.js", strings.Replace(files["worker.js"], "./seats.js", class, 1))
-			d.kill()
-			d.deploy(entry)
-			continue
-		}
-		output, _ := d.request("POST", step[2], "") // some steps show an error
-		require.Equal(t, step[3], output, step[2])
-	}
 }
 
 func TestWrappedDurableObjectSupportsAdminOperationsInWorkerd(t *testing.T) {

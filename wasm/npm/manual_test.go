@@ -85,12 +85,14 @@ func TestProgramsInTheManualPassTheTypeChecker(t *testing.T) {
 	eachManual(t, func(t *testing.T, m manual) {
 		tsc := testenv.Program(t, root+"/playground/node_modules/.bin/tsc")
 		dir := newProject(t)
-		write(t, dir, "env.d.ts", "interface Env { COUNTERS: object }")
+		write(t, dir, "env.d.ts", `interface Env { COUNTERS: object }
+			declare module "*.html";
+			declare module "cloudflare:workers" { export class DurableObject { ctx: any } }`)
 		write(t, dir, "counter.ts", m.blocks(t, "ts", "REPLICATED.md")[0])
 		files := []string{"env.d.ts", "counter.ts"}
 
 		importedName := regexp.MustCompile(`^// (seats2?\.js)\n`)
-		for i, code := range m.blocks(t, "js(?: worker)?", "README.md", "../docs/replica.md",
+		for i, code := range m.blocks(t, "js(?: worker| service)?", "README.md", "../docs/replica.md",
 			"REPLICATED.md", "REPLICATED-tutorial.md") {
 			// A block without imports is a fragment, and Vitest is not installed.
 			if !strings.Contains(code, "import ") || strings.Contains(code, `"vitest"`) {

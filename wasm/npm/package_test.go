@@ -151,16 +151,20 @@ func TestPackageAndItsCustomHTMLElementWorkInABrowser(t *testing.T) {
 // openInChromium opens an HTML page in Chromium, served from dir with the content security policy
 // that the README recommends.
 func openInChromium(t *testing.T, dir, html string) context.Context {
-	chromium, err := testenv.Chromium()
-	if err != nil {
-		testenv.Missing(t, "%v", err)
-	}
 	write(t, dir, "index.html", "<!doctype html>"+html)
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", "default-src 'self' 'wasm-unsafe-eval'")
 		http.FileServer(http.Dir(dir)).ServeHTTP(w, r)
 	}))
 	t.Cleanup(site.Close)
+	return openAddress(t, site.URL)
+}
+
+func openAddress(t *testing.T, address string) context.Context {
+	chromium, err := testenv.Chromium()
+	if err != nil {
+		testenv.Missing(t, "%v", err)
+	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox,
 		chromedp.DisableGPU, chromedp.ExecPath(chromium))
 	browser, end := chromedp.NewExecAllocator(context.Background(), options...)
@@ -171,6 +175,6 @@ func openInChromium(t *testing.T, dir, html string) context.Context {
 		testenv.Missing(t, "%s cannot start: %v", chromium, err)
 	}
 	require.NoError(t, chromedp.Do(tab, chromedp.EmulateViewport(1200, 800),
-		chromedp.Navigate(site.URL)))
+		chromedp.Navigate(address)))
 	return tab
 }

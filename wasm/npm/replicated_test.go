@@ -59,7 +59,8 @@ func newDurableHost(t testing.TB, script, binding string, v8Flags ...string) *du
 func (d *durableHost) deploy(script string) {
 	require.NoError(d.t, runEsbuild(api.BuildOptions{EntryPoints: []string{script},
 		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
-		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
+		Loader:     map[string]api.Loader{".wasm": api.LoaderCopy, ".html": api.LoaderText},
+		AssetNames: "[name]"}))
 	programs, err := fs.Glob(os.DirFS(d.dir), "*.wasm")
 	require.NoError(d.t, err)
 	var modules string

@@ -1,4 +1,4 @@
-// The test kit for replicated classes. It runs in Node. See REPLICATED-tutorial.md.
+// The test kit for replicated classes. It runs in Node. See OBJECTS.md and REPLICATED.md.
 
 import type { Replicated } from "./synod.js";
 
