@@ -1,6 +1,7 @@
 package rsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,25 @@ import (
 // Backup was called. Like Read, it needs a leader. It first writes a snapshot to the data
 // directory, so commands continue however slow w is. After an error, discard the output.
 //
-// It fails with [ErrNoLeader] if this node's state is known to be wrong.
+// While this node's state is known to be wrong, Backup copies the backup of a sound peer instead,
+// and fails with [ErrNoLeader] if there is none.
 func (g *Group) Backup(ctx context.Context, w io.Writer) error {
+	// If the node finds out only during the backup, w may already have a part of the wrong state.
+	if g.engine.CheckState() == nil {
+		return g.backUpHere(ctx, w)
+	}
+	forwarded := g.openBackupAtSoundPeer(ctx)
+	if forwarded == nil {
+		return cmp.Or(ctx.Err(), g.backUpHere(ctx, w))
+	}
+	defer forwarded.Close()
+	if _, err := io.Copy(w, forwarded); err != nil {
+		return classifyError(fmt.Errorf("rsm: copying the backup of a peer: %w", err), ErrStorage)
+	}
+	return nil
+}
+
+func (g *Group) backUpHere(ctx context.Context, w io.Writer) error {
 	return classifyError(backup.Write(ctx, g.engine, g.cfg, w), ErrStorage)
 }
 

@@ -67,7 +67,7 @@ func (r memCluster) requireOutOfService(node int) {
 	g, ctx := r.groups[node], r.t.Context()
 	require.ErrorContains(r.t, g.Read(ctx, nil), base.ErrAstray.Error())
 	require.NoError(r.t, g.ReadStale(ctx, nil))
-	require.ErrorContains(r.t, g.Backup(ctx, io.Discard), base.ErrAstray.Error())
+	require.ErrorContains(r.t, g.backUpHere(ctx, io.Discard), base.ErrAstray.Error())
 	r.eventually(func() bool {
 		status, body := r.health(node)
 		return status == http.StatusServiceUnavailable &&

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 )
@@ -61,14 +62,21 @@ func (g *Group) groupID() string {
 	return hex.EncodeToString(id[:])
 }
 
+// soundPeers returns the members that can serve in place of this node, while its state is wrong.
+func (g *Group) soundPeers() (members []peer.Member) {
+	sound := g.engine.SoundPeers()
+	for _, m := range g.engine.Status().Members {
+		if sound.Has(m.Node) && g.server != nil {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
 // doAtSoundPeer executes a command through the first sound peer that takes it. If none does, it
 // returns refusal.
 func (g *Group) doAtSoundPeer(ctx context.Context, command []byte, refusal error) ([]byte, error) {
-	sound := g.engine.SoundPeers()
-	for _, m := range g.engine.Status().Members {
-		if !sound.Has(m.Node) || g.server == nil {
-			continue
-		}
+	for _, m := range g.soundPeers() {
 		if result, err := g.doAt(ctx, &m, command); err != errNotForwarded {
 			return result, err
 		}
@@ -87,7 +95,7 @@ func (g *Group) doAt(ctx context.Context, m *peer.Member, command []byte) ([]byt
 	})
 
 	// The transport may still read the body after it has returned, so it needs a copy.
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, g.forwardURL(m),
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, g.peerURL(m)+forwardPath,
 		bytes.NewReader(bytes.Clone(command)))
 	if err != nil {
 		return nil, errNotForwarded
@@ -121,12 +129,73 @@ func (g *Group) doAt(ctx context.Context, m *peer.Member, command []byte) ([]byt
 	return nil, fmt.Errorf("%w: node %d has answered %s", ErrUnknownOutcome, m.Node, response.Status)
 }
 
-func (g *Group) forwardURL(m *peer.Member) string {
+func (g *Group) peerURL(m *peer.Member) string {
 	peerRequiresTLS := len(m.ClientURLs) > 0 && strings.HasPrefix(m.ClientURLs[0], "https:")
 	if g.cfg.PeerTLS != nil && (!g.cfg.PlainPeers || peerRequiresTLS) {
-		return "https://" + m.PeerAddress + forwardPath
+		return "https://" + m.PeerAddress
 	}
-	return "http://" + m.PeerAddress + forwardPath
+	return "http://" + m.PeerAddress
+}
+
+// openBackupAtSoundPeer implements backup.ForwardFunc.
+func (g *Group) openBackupAtSoundPeer(ctx context.Context) io.ReadCloser {
+	for _, m := range g.soundPeers() {
+		file, err := g.openBackupAt(ctx, &m)
+		if err == nil {
+			return file
+		}
+		g.cfg.Logger.Warn("a peer has provided no backup", "peer", m.Node, "err", err)
+	}
+	return nil
+}
+
+// openBackupAt asks a peer for its own backup, so the request is never passed on again.
+func (g *Group) openBackupAt(ctx context.Context, m *peer.Member) (_ io.ReadCloser, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	stopWatching := context.AfterFunc(g.engine.Context(), cancel)
+	file := &peerBackup{release: func() {
+		stopWatching()
+		cancel() // this also closes the connection
+	}}
+	defer func() {
+		if err != nil {
+			file.release()
+		}
+	}()
+
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, g.peerURL(m)+backup.Path, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := g.server.peerTransport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		return nil, errors.Join(errors.New(response.Status), response.Body.Close())
+	}
+
+	var head bytes.Buffer
+	r, err := backup.NewReader(io.TeeReader(response.Body, &head))
+	if err == nil && r.Header.Cluster != g.engine.Status().Cluster {
+		err = errors.New("its address now belongs to another group")
+	}
+	if err != nil {
+		return nil, errors.Join(err, response.Body.Close())
+	}
+	file.Reader = io.MultiReader(&head, response.Body)
+	return file, nil
+}
+
+// A peerBackup is the body of a peer's response, including the part that has been checked.
+type peerBackup struct {
+	io.Reader
+	release func()
+}
+
+func (b *peerBackup) Close() error {
+	b.release()
+	return nil
 }
 
 // serveForwarded executes a peer's command. It never passes the command on again.

@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -25,6 +27,38 @@ func TestWrongNodeReturnsTheResultsOfASoundPeer(t *testing.T) {
 		_, err := r.groups[1].Do(t.Context(), []byte("1"))
 		require.ErrorIs(t, err, base.ErrReplayChanged)
 	})
+}
+
+func TestWrongNodeCopiesASoundBackupAndNamesASoundReader(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	r.foundWallets(0)
+	r.run(wallet{fee: 5}, 1, 2)
+	require.Equal(t, "70", r.do(1, "0"))
+	balanceIn := func(file string) string {
+		in, err := backup.NewReader(strings.NewReader(file))
+		require.NoError(t, err)
+		state, err := io.ReadAll(in)
+		require.NoError(t, err)
+		return string(state[len(state)-2:])
+	}
+
+	var file strings.Builder
+	require.NoError(t, r.groups[1].Backup(t.Context(), &file))
+	require.Equal(t, "70", balanceIn(file.String()))
+
+	address := "http://" + r.peers[1] + backup.Path
+	status, body := get(t, http.DefaultClient, address+"?"+backup.ForwardQuery)
+	require.Equal(t, http.StatusOK, status, body)
+	require.Equal(t, "70", balanceIn(body))
+	status, _ = get(t, http.DefaultClient, address)
+	require.Equal(t, http.StatusServiceUnavailable, status)
+	_, body = get(t, http.DefaultClient, address+"?"+backup.StaleQuery)
+	require.NotEqual(t, "70", balanceIn(body))
+
+	err := r.groups[1].Read(t.Context(), nil)
+	require.ErrorIs(t, err, base.ErrReplayChanged)
+	require.ErrorContains(t, err, "node 3 at "+r.peers[3])
 }
 
 func TestOutvotedNodeForwardsOverTLSAndReportsAnUnknownOutcome(t *testing.T) {
@@ -55,6 +89,7 @@ func TestOutvotedNodeForwardsOverTLSAndReportsAnUnknownOutcome(t *testing.T) {
 	r.do(1, "first")
 	r.awaitVerdict(3)
 	require.Equal(t, "2", r.do(3, "second"))
+	require.NoError(t, r.groups[3].Backup(t.Context(), io.Discard))
 
 	_, err := r.groups[3].Do(slow, []byte("slow"))
 	require.ErrorIs(t, err, ErrUnknownOutcome)

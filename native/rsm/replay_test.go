@@ -27,7 +27,7 @@ func (r memCluster) requireRefusal(cause error, nodes ...int) {
 		g, ctx := r.groups[node], r.t.Context()
 		_, err := g.doHere(ctx, []byte("0"))
 		for _, err := range []error{err, g.Read(ctx, nil), g.Snapshot(ctx),
-			g.Backup(ctx, io.Discard)} {
+			g.backUpHere(ctx, io.Discard)} {
 			require.ErrorIs(r.t, err, cause)
 			require.ErrorIs(r.t, err, ErrNoLeader)
 		}
@@ -211,7 +211,8 @@ func TestFaultyDeployToAllNodesAtOnceStopsThemUntilTheRollback(t *testing.T) {
 		r.requireRefusedReplay(1, 2, 3)
 
 		address := "http://" + r.peers[1] + backup.Path
-		status, body := get(t, http.DefaultClient, address)
+		require.ErrorIs(t, r.groups[1].Backup(t.Context(), io.Discard), base.ErrReplayChanged)
+		status, body := get(t, http.DefaultClient, address+"?"+backup.ForwardQuery)
 		require.Equal(t, http.StatusServiceUnavailable, status, body)
 		status, body = get(t, http.DefaultClient, address+"?"+backup.StaleQuery)
 		require.Equal(t, http.StatusOK, status, body)

@@ -148,8 +148,18 @@ func (g *Group) doHere(ctx context.Context, command []byte) ([]byte, error) {
 //
 // While a leader is known, Read waits until the deadline of ctx. Without a deadline, it fails with
 // [ErrBusy] if the machine stays behind for several seconds.
+//
+// While this node's state is known to be wrong, Read fails with [ErrNoLeader], because no other
+// node can call read. The error names a sound node, if there is one.
 func (g *Group) Read(ctx context.Context, read func()) error {
-	return classifyError(plain.Read(ctx, g.engine, read), ErrBusy)
+	err := plain.Read(ctx, g.engine, read)
+	if err != nil && errors.Is(err, g.engine.CheckState()) {
+		if sound := g.soundPeers(); len(sound) > 0 {
+			err = fmt.Errorf("%w; read from node %d at %s, whose state is sound", err,
+				sound[0].Node, sound[0].PeerAddress)
+		}
+	}
+	return classifyError(err, ErrBusy)
 }
 
 // ReadStale is like Read, but asks no other node, so it also works without a majority. The machine

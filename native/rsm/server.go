@@ -97,7 +97,7 @@ func (s *nodeServer) serve(g *Group) {
 	protect := func(h http.Handler) http.Handler {
 		return refuseWebPages(s.withAuthorization(h), cfg.Peers[cfg.Node])
 	}
-	mux.Handle("GET "+backup.Path, protect(backup.Handler(n, cfg)))
+	mux.Handle("GET "+backup.Path, protect(backup.Handler(n, cfg, g.openBackupAtSoundPeer)))
 	mux.Handle("POST /", protect(adminapi.Handler(adminapi.Engine{Node: n})))
 	mux.Handle("POST /accept-state", protect(acceptStateHandler(g)))
 	mux.Handle("POST "+forwardPath, protect(http.HandlerFunc(g.serveForwarded)))

@@ -132,7 +132,7 @@ func TestDivergentReplicaResultsAreReportedWithTheirSlot(t *testing.T) {
 			}
 			r.eventually(func() bool { return r.groups[3].Read(t.Context(), func() {}) != nil })
 			require.Contains(t, r.healthMessages(3), "differ")
-			require.Error(t, r.groups[3].Backup(t.Context(), io.Discard))
+			require.Error(t, r.groups[3].backUpHere(t.Context(), io.Discard))
 		})
 	}
 }

@@ -125,6 +125,50 @@ func TestGroupWithoutAQuorumIsBackedUpOnlyWithAllowStale(t *testing.T) {
 	require.Contains(t, string(testenv.ReadFile(t, saved)), "only-copy")
 }
 
+// A faultyLineMachine changes each command, and shows that in its result.
+type faultyLineMachine struct{ lineMachine }
+
+func (m *faultyLineMachine) Apply(slot uint64, _ []byte) []byte {
+	m.lineMachine.Apply(slot, []byte("wrong-line"))
+	return []byte("wrong")
+}
+
+func TestWrongNodeGivesItsOwnBackupOnlyWithAllowStale(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	dir, peers, listeners := t.TempDir(), map[int]string{}, map[int]net.Listener{}
+	machines := map[int]rsm.Machine{1: new(lineMachine), 2: new(lineMachine), 3: new(faultyLineMachine)}
+	for n := range machines {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		listeners[n] = l
+		peers[n] = l.Addr().String()
+	}
+	groups := map[int]*rsm.Group{}
+	for n, m := range machines {
+		g, err := rsm.Open(rsm.Config{Dir: filepath.Join(dir, fmt.Sprint(n)), Node: n,
+			Peers: peers, Listener: listeners[n]}, m)
+		require.NoError(t, err)
+		defer g.Close()
+		groups[n] = g
+	}
+	retry(t, func(ctx context.Context) error {
+		if _, err := groups[1].Do(ctx, []byte("right-line")); err != nil {
+			return err
+		}
+		if err := groups[3].Read(ctx, nil); !strings.Contains(fmt.Sprint(err), "state is sound") {
+			return errors.New("node 3 knows no sound peer yet")
+		}
+		return nil
+	})
+
+	sound, own := filepath.Join(dir, "sound"), filepath.Join(dir, "own")
+	requireExit(t, 0, "backup", sound, "--endpoint", peers[3])
+	require.Contains(t, string(testenv.ReadFile(t, sound)), "right-line")
+	requireExit(t, 0, "backup", own, "--endpoint", peers[3], "--allow-stale")
+	require.Contains(t, string(testenv.ReadFile(t, own)), "wrong-line")
+}
+
 func TestRestoreExplainsWhyAStateMachineBackupIsInvalid(t *testing.T) {
 	t.Parallel()
 	whole := string(testenv.ReadFile(t, groupBackup))

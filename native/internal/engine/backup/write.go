@@ -84,12 +84,19 @@ const (
 	StaleQuery       = "stale"
 )
 
+// ForwardQuery lets a node whose state is wrong answer with the backup of a sound peer. A client
+// has to ask for that, because it may be trying to save that very node's state.
+const ForwardQuery = "forward"
+
+// A ForwardFunc returns the backup of a sound peer, or nil if none provides one.
+type ForwardFunc func(context.Context) io.ReadCloser
+
 // clientStallTimeout is how long a client may stop reading. The space of its snapshot is not freed
 // meanwhile.
 const clientStallTimeout = time.Minute
 
 // Handler serves backups. The caller must check the client's certificate.
-func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
+func Handler(n *engine.Node, c *base.Config, forward ForwardFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		began := false
 		control := http.NewResponseController(w)
@@ -106,7 +113,11 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 		if !stale {
 			err = n.Read(r.Context(), nil)
 		}
-		if err != nil {
+		var forwarded io.ReadCloser
+		if err != nil && errors.Is(err, n.CheckState()) && r.URL.Query().Has(ForwardQuery) {
+			forwarded = forward(r.Context())
+		}
+		if err != nil && forwarded == nil {
 			c.Logger.Warn("a backup failed", "client", r.RemoteAddr, "err", err)
 			if worthSaving() {
 				w.Header().Set(MayBeStaleHeader, "true")
@@ -122,10 +133,15 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 			_ = control.SetWriteDeadline(time.Now().Add(clientStallTimeout))
 			return w.Write(b)
 		})
-		if !stale {
-			out = whileStateIsRight(n, out)
+		switch {
+		case forwarded != nil:
+			defer forwarded.Close()
+			_, err = io.Copy(out, forwarded)
+		case stale:
+			err = writeApplied(r.Context(), n, c, out)
+		default:
+			err = writeApplied(r.Context(), n, c, whileStateIsRight(n, out))
 		}
-		err = writeApplied(r.Context(), n, c, out)
 		if err == nil {
 			return
 		}

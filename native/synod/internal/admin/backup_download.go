@@ -249,8 +249,11 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	if config != nil {
 		url = "https://" + address + backup.Path
 	}
-	if b.stale {
+	switch {
+	case b.stale:
 		url += "?" + backup.StaleQuery
+	case !f.allowStale: // that flag is the way to save a node's own state, even if it is wrong
+		url += "?" + backup.ForwardQuery
 	}
 
 	transport := &http.Transport{
