@@ -104,6 +104,7 @@ func (pl *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun)
 
 	pl.checkRunOutcome(moved, p.lineByField["run"], "this does not hold after the move")
 	if len(moved.unmetExpectations()) == 0 {
+		pl.checkInstruction(p, plain)
 		pl.checkAlternativeSolutions(p, plain, moved)
 	}
 }

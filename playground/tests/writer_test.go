@@ -139,3 +139,28 @@ func TestBadLessonLinkIsRefusedWithItsReason(t *testing.T) {
 		p.settle()
 	}
 }
+
+func TestEveryLinkThatTheLessonEditorOffersHoldsTheLesson(t *testing.T) {
+	t.Parallel()
+	p := open(t, desktop, "#write")
+	p.keepToasts()
+	useClipboard(t)
+	p.tap(desktop, control("Copy link for students"))
+	p.awaitText("#toast", "Link copied")
+	if another := toastButton("Copy the full link"); eval[bool](p, "!!"+another) {
+		p.clickOn(another)
+		p.awaitText("#toast", "It holds the whole")
+	}
+	require.Contains(t, p.clipboardText(), "/#l=")
+	require.Contains(t, p.text("#toast"), "It holds the whole lesson")
+}
+
+func TestLessonEditorRefusesAnInstructionThatMissesTheGoal(t *testing.T) {
+	t.Parallel()
+	wrong := strings.Replace(lessonTemplate(t), "*Crash*", "*Pause*", 1)
+	p := open(t, desktop, lessonLink(wrong))
+	p.tap(desktop, control("Edit a copy of this lesson"))
+	p.wait(element(".writer-checks :is(.bad, .passed)"))
+	require.Contains(t, p.text(".writer-checks .error"), "asks for pause Oslo")
+	require.True(t, eval[bool](p, element(".writer-checks .solid")+".disabled"))
+}

@@ -16,7 +16,10 @@ const PARAGRAPHS: Term[] = [
   ["Predict:", "Asks what will happen. The answer is revealed after the run."],
   ["Choose:", "Asks for a decision. Each answer is explained at once."],
   ["Right: Wrong:", "Gives an answer. Continue with `Because:` and an explanation."],
-  ["Do:", "Tells the student what to click. It needs a `move` block."],
+  [
+    "Do:",
+    "Tells the student what to click, with the menu entry between asterisks. It needs a `move` block.",
+  ],
   ["Goal:", "Says what has happened, once every `expect` line holds."],
   ["So:", "Draws the conclusion. Further paragraphs continue it."],
   ["Rows:", "Lists the state beside each node, as in `promised {promised}, ballot {n}`."],

@@ -46,10 +46,14 @@ export function copyRunLink(app: SettingsApp): void {
 function copyLinkOfRun(app: SettingsApp, text: SharedLink["text"]): void {
   const notice = (copied: string): [string, ...Offer[]] => {
     const { link } = app.store.state;
-    const full = app.address.base + link;
+    const { base } = app.address;
+    // A teacher's lesson is in no library, so its only link is the one that holds all of it.
+    if (copied.startsWith(`${base}#l=`))
+      return [fullLinkNotice("lesson", copied.length - base.length)];
+    const full = base + link;
     const { source, trace } = app.run.state;
     const contents = source === "file" ? ` ${sensitiveNotice(trace)}`.trimEnd() : "";
-    if (copied === full) return [fullLinkNotice(link.length) + contents];
+    if (copied === full) return [fullLinkNotice("run", link.length) + contents];
     const { open } = app.run.state;
     return [
       `Link copied. It opens ${open ? `${open} from the library` : "this lesson page"}.`,
@@ -59,8 +63,9 @@ function copyLinkOfRun(app: SettingsApp, text: SharedLink["text"]): void {
   copy(app, { text, notice, savePage: () => saveRunPage(app) });
 }
 
-function fullLinkNotice(length: number): string {
-  const notice = `Link copied. It holds the whole run in ${length.toLocaleString("en")} characters.`;
+function fullLinkNotice(content: "run" | "lesson", length: number): string {
+  const size = length.toLocaleString("en");
+  const notice = `Link copied. It holds the whole ${content} in ${size} characters.`;
   if (length <= LONG_LINK) return notice;
   return `${notice} Some chat apps truncate links this long, so send the file instead.`;
 }
