@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/input"
@@ -81,4 +82,26 @@ func TestPlayLabelsOneVoteOfEachFollower(t *testing.T) {
 	p.wait(element(".pulse"))
 	require.Equal(t, 4, eval[int](p.tab, `[...document.querySelectorAll(".message text")]
 		.filter((label) => label.textContent === "accepted").length`))
+}
+
+// crowdedDetailsJS lists the texts beside different nodes that overlap.
+const crowdedDetailsJS = `[...document.querySelectorAll(".beside :is(text, rect)")]
+	.flatMap((e, i, all) => all.slice(i + 1).filter((other) => {
+		const [a, b] = [e, other].map((part) => part.getBoundingClientRect());
+		return e.closest(".beside") !== other.closest(".beside") &&
+			Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
+			Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 3;
+	}).map((other) => e.textContent + " and " + other.textContent))`
+
+func TestLabelsOfSixServersStayApartOnAPhone(t *testing.T) {
+	t.Parallel()
+	p := pausedPlay(t, smallPhone)
+	p.startStep("Add a sixth server")
+	p.tap(suggestionJS)
+	// The condition is evaluated in every frame of the running cluster.
+	p.do("window.piles = []")
+	pills := strings.NewReplacer("#nodes ", "", "> 3", "> 5").Replace(overlapsJS)
+	p.playUntil(`(` + pills + ` && piles.push("messages"), piles.push(...` + crowdedDetailsJS + `), ` +
+		endingJS + ` && ` + playheadJS + ` > 30000)`)
+	require.Empty(t, eval[[]string](p.tab, "[...new Set(piles)]"))
 }

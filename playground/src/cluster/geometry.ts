@@ -171,6 +171,11 @@ function ring(
     const side = compact ? (dy < 0.01 ? "above" : "below") : wide;
     places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, space });
   });
+  // From six servers on, the details of the upper ones reach the corners of a narrow box.
+  if (compact && !m.detailed && servers.length > 5 && clients.length <= 2) {
+    for (const [i, node] of clients.entries()) places.set(node, cornerPlace(m, i === 0));
+    return places;
+  }
   const inset = compact ? (m.detailed ? 56 : 44) : 84;
   const pitch = m.detailed && !compact ? 96 : 64;
   clients.forEach((node, i) => {
@@ -178,6 +183,17 @@ function ring(
     places.set(node, { x, y, side: "below", space: 2 * inset });
   });
   return places;
+}
+
+/** Puts a client into an upper corner, with its status between it and the top server's details. */
+function cornerPlace(m: Measures, isLeft: boolean): Place {
+  const client = clientSize(m);
+  const inset = client.width / 2 + 3;
+  const space = (m.width - m.logWidth) / 2 - client.width - 15;
+  const y = client.height / 2 + 2;
+  return isLeft
+    ? { x: inset, y, side: "right", space }
+    : { x: m.width - inset, y, side: "left", space };
 }
 
 function rows(

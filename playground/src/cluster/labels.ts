@@ -75,16 +75,39 @@ export function placeMessages(
     if (free) placed.set(m, free);
   }
 
+  // A running cluster can have more messages near a server than there is space for labels.
+  const crowdedOut: Points = g.detailed ? new Map() : removeCovered(placed, boxOf);
+
   const labelled = wanted.filter((m) => m.lost || placed.has(m));
   const dotted = messages.filter((m) => !labelled.includes(m));
   const asked = resting ? dotted.filter((m) => pointed.includes(m.id) && !m.lost) : [];
-  const dots = placeDots(g, dotted, resting ? everything() : []);
+  const dots: Points = new Map([
+    ...placeDots(g, dotted, resting ? everything() : []),
+    ...crowdedOut,
+  ]);
   const beside = [...everything(), ...[...dots.values()].map(dotBox)];
   return {
     labels: new Map(labelled.map((m) => [m, placed.get(m) ?? messagePoint(g, m, reducedMotion)])),
     dots,
     peeks: new Map(asked.map((m) => [m, peekPlace(g, m, dots.get(m)!, beside)])),
   };
+}
+
+/** Labels may touch by this many pixels, and stay legible. */
+const LEEWAY = 8;
+
+/** Removes each label that overlaps an earlier one, and returns the removed ones. */
+function removeCovered(labels: Points, boxOf: (m: FrameMessage, point: Point) => Box): Points {
+  const kept: Box[] = [];
+  const removed: Points = new Map();
+  for (const [m, point] of labels) {
+    const box = boxOf(m, point);
+    const text = { ...box, width: box.width - LEEWAY, height: box.height - LEEWAY };
+    if (covered(text, kept) === 0) kept.push(box);
+    else removed.set(m, point);
+  }
+  for (const m of removed.keys()) labels.delete(m);
+  return removed;
 }
 
 function isFree(g: Geometry, box: Box, others: Box[]): boolean {
