@@ -90,6 +90,14 @@ func TestWordsSearchTheLibrary(t *testing.T) {
 	require.Contains(t, log, "no scenario matches")
 }
 
+func TestSearchFindsTheExercisesAndShowPrintsThem(t *testing.T) {
+	t.Parallel()
+	require.Subset(t, listedIDs(t, "exercises"), []string{"exercise-1", "exercise-5"})
+	require.Contains(t, listedIDs(t, "forgotten", "promise"), "exercise-4")
+	require.NotContains(t, listedIDs(t), "exercise-1", "every scenario of the plain list passes")
+	require.Contains(t, outputOf(t, "", "show", "exercise-2"), "title 2. A vote is not a decision")
+}
+
 func TestSourcesNameForAProtocolFindsItsScenarios(t *testing.T) {
 	t.Parallel()
 	for name, protocol := range map[string]string{

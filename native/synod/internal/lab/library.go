@@ -26,7 +26,8 @@ the scenario begins, and the title.
 
 With words, only the scenarios that mention all of them are listed, with matches in the title first.
 Case, accents and hyphens do not matter, and the beginning of a word is enough. If no scenario
-matches, the exit code is 1.
+matches, the exit code is 1. A search also finds the exercises of the teacher's guide, which fail
+until a student has solved them, and so have no outcome. 'synod library exercises' lists them.
 
 In a terminal, or with --topics, the whole library is grouped by topic, in teaching order. In a pipe
 or a file, there is one line per scenario and no headings. --document lists the scenarios of one
@@ -46,6 +47,14 @@ scenarios that fix its failure (next), and the scenarios whose failure it fixes 
 				if entries, err = filterBySourceDocument(entries, document); err != nil {
 					return cli.BadInput(err)
 				}
+			}
+			// Without words, a script may run every scenario of the list, and an exercise would fail.
+			if len(words) > 0 && document == "" {
+				exercises, err := exerciseEntries(len(entries) + 1)
+				if err != nil {
+					return err
+				}
+				entries = append(entries, exercises...)
 			}
 			if len(words) > 0 {
 				entries = searchLibrary(entries, strings.Join(words, " "))
@@ -102,8 +111,9 @@ func filterBySourceDocument(entries []EntryJSON, name string) ([]EntryJSON, erro
 // outcome, because that can belong to a later case with another protocol.
 func listScenarios(w io.Writer, entries []EntryJSON, headings, sections bool) error {
 	// Compute the column widths here, because a tabwriter would align each topic separately.
-	var document, protocol, section int
+	var id, document, protocol, section int
 	for _, e := range entries {
+		id = max(id, len(e.ID))
 		document = max(document, len(e.Document))
 		protocol = max(protocol, len(e.Protocol))
 		section = max(section, len(e.Place))
@@ -114,7 +124,8 @@ func listScenarios(w io.Writer, entries []EntryJSON, headings, sections bool) er
 		if headings && (i == 0 || e.Topic != entries[i-1].Topic) {
 			fmt.Fprintf(&list, "\n%s\n", e.Topic)
 		}
-		fmt.Fprintf(&list, "%s  %-*s  %-*s  ", e.ID, document, e.Document, protocol, e.Protocol)
+		fmt.Fprintf(&list, "%-*s  %-*s  %-*s  ", id, e.ID, document, e.Document, protocol,
+			e.Protocol)
 		if sections {
 			fmt.Fprintf(&list, "%-*s  ", section, e.Place)
 		}

@@ -55,6 +55,9 @@ func loadScenarioInput(arg string) (scenarioInput, error) {
 	if e, ok := library.Find(arg); ok {
 		return scenarioInput{name: e.ID + ".synod", text: e.Text}, nil
 	}
+	if s, ok := findExercise(arg); ok {
+		return s, nil
+	}
 	if s, err := scenarioInputFromLink(arg); err == nil {
 		return s, nil
 	}
