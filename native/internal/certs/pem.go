@@ -109,6 +109,20 @@ func normalizePEM(file []byte) []byte {
 	return []byte(pemNewlineReplacer.Replace(string(text)))
 }
 
+// RepairPEM returns a file as programs need it that rely on package pem alone, and how many of its
+// blocks they would find with and without the repair.
+func RepairPEM(file []byte) (repaired []byte, with, without int) {
+	repaired = normalizePEM(file)
+	return repaired, countBlocks(repaired), countBlocks(file)
+}
+
+func countBlocks(text []byte) (count int) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		count++
+	}
+	return count
+}
+
 // parseKeyPair returns the certificate chain and the private key in two PEM files.
 func parseKeyPair(chain, key []byte) (tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(normalizePEM(chain), normalizePEM(key))

@@ -1,16 +1,14 @@
 package ctl
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 
 	"github.com/synodlab/synod/native/internal/certs"
-	"github.com/synodlab/synod/native/internal/textfile"
 )
 
-// decodeCertFiles replaces each file that has a byte order mark with a decoded copy. etcd's client
-// opens the files itself, and would find no certificate in them.
+// decodeCertFiles replaces a file with a repaired copy if etcd's client, which opens the files
+// itself, would overlook a part of it. A byte order mark is the usual cause.
 func decodeCertFiles(files *certs.Files) error {
 	for _, name := range [...]*string{&files.CA, &files.Cert, &files.Key} {
 		// Reading a pipe would leave nothing for etcd's client, which also reports a missing file.
@@ -22,18 +20,20 @@ func decodeCertFiles(files *certs.Files) error {
 			return err
 		}
 
-		text := textfile.ToUTF8(content)
-		if bytes.Equal(text, content) {
+		text, blocks, visibleBlocks := certs.RepairPEM(content)
+		if blocks <= visibleBlocks {
 			continue
 		}
 		// The copy may hold a key, and etcdctl exits without a chance to delete a file on disk.
+		// Without a copy, the visible blocks may be enough.
 		copyName, err := fileInMemory(text)
-		if err != nil {
+		if err == nil {
+			*name = copyName
+		} else if visibleBlocks == 0 {
 			return fmt.Errorf(
-				"%s begins with a byte order mark, and cannot be converted for etcd's client (%w); save it as UTF-8 without a BOM",
+				"etcd's client cannot read %s, and converting it failed (%w); save it as UTF-8 without a byte order mark",
 				*name, err)
 		}
-		*name = copyName
 	}
 	return nil
 }
