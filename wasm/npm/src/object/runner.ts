@@ -2,9 +2,8 @@
 // into effects. A leader drops its runner as soon as one of those effects is not chosen, and with it
 // the fields of that instance.
 
-import { reason } from "../error";
 import { randomId } from "../replicated/address";
-import { EXACT, failure, type Outcome } from "../replicated/outcome";
+import { EXACT, failure, messageOf, type Outcome } from "../replicated/outcome";
 import { confine, encodeValue, refuse } from "./confine";
 import { createContext } from "./context";
 import { Draft } from "./draft";
@@ -75,7 +74,7 @@ export class Runner {
     const { alarm } = draft;
     if (!alarm || alarm.at > Date.now()) return undefined;
     const { at: scheduledTime, retries: retryCount } = alarm;
-    const { writes, thrown } = this.run(() => {
+    const { writes, outcome, thrown } = this.run(() => {
       // As in a plain object, a constructor that sets the alarm cancels this run.
       if (draft.alarm !== alarm) return;
       draft.alarm = null;
@@ -83,7 +82,7 @@ export class Runner {
     }, false);
 
     if (thrown) {
-      const error = reason(thrown.error).slice(0, MAX_ERROR_CHARACTERS);
+      const error = messageOf(outcome).slice(0, MAX_ERROR_CHARACTERS);
       const delayMs = Math.min(FIRST_RETRY_MS * 2 ** retryCount, MAX_RETRY_MS);
       const retry = { at: Date.now() + delayMs, retries: retryCount + 1 };
       // An alarm that the handler has set takes the place of the retry.

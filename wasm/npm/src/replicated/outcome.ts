@@ -97,6 +97,11 @@ export function isFailure(outcome: Outcome): boolean {
   return outcome.startsWith('{"error"');
 }
 
+/** Returns the message of a failure. */
+export function messageOf(outcome: Outcome): string {
+  return (JSON.parse(outcome) as JsonOutcome).error!;
+}
+
 /** Returns the result in an outcome, or throws its error. */
 export function resultOf(outcome: Outcome): unknown {
   if (outcome.startsWith(EXACT)) return decode(outcome.slice(EXACT.length));

@@ -53,6 +53,18 @@ scenario("an alarm that throws is retried and reported", replicate(Failing), asy
   assert.deepEqual([await client(p).total(), await rig.problems()], [1, ""]);
 });
 
+class Speechless extends Store {
+  override alarm(): void {
+    throw Object.create(null);
+  }
+}
+
+scenario("an alarm may throw a value that has no text", replicate(Speechless), async (rig, p) => {
+  await client(p).wakeIn(1000);
+  await p.sleep(5000);
+  assert.match(await rig.problems(), /the alarm has failed.*an object was thrown/);
+});
+
 class Oversized extends Store {
   override alarm(): void {
     this.fill("k", 3, "x", 1 << 20);
