@@ -167,7 +167,7 @@ scenario(
   async (rig, platform) => {
     await saveOneCommand(rig);
     rig.deploy(load("misreading"));
-    assert.match(await propose(rig, "new"), /^refused: the version cannot rise.*plus one/);
+    assert.match(await propose(rig, "new"), /^refused: .*does not answer.*plus one/);
     await platform.sleep(QUIET_MS);
     rig.deploy(Plain);
     await expectJournal(rig, "1/0/old;");
@@ -178,27 +178,58 @@ for (const variant of ["omitting", "misreading"]) {
   scenario(`faulty code cannot recover or back up: ${variant}`, Plain, async (rig, platform) => {
     await saveOneCommand(rig);
     rig.deploy(load(variant));
-    await assert.rejects(rig.group.export(), /a backup could lack data/);
+    await assert.rejects(rig.group.export(), /does not answer/);
     assert.match(await rig.problems(), /differs after a restart.*cannot be undone/);
     for (const node of NODES) await assert.rejects(rig.group.recover(node), /could erase data/);
     assert.ok(await rig.group.export({ from: 0 }));
-    assert.equal(await propose(rig, "old"), "old");
+    assert.match(await propose(rig, "old"), /^refused: .*does not answer/);
+    assert.match(await read(rig), /does not answer/);
     await platform.sleep(QUIET_MS);
     rig.object(0).wipe();
     rig.object(1).wipe();
     await assert.rejects(rig.group.recover(2), /could erase data/);
     rig.deploy(Plain);
     await rig.group.recover(2);
-    await expectJournal(rig, "1/0/old;2/0/old;");
+    await expectJournal(rig, "1/0/old;");
   });
 }
+
+scenario("a changed result is refused until the rollback", Plain, async (rig) => {
+  await saveOneCommand(rig);
+  await propose(rig, "b");
+  rig.deploy(load("shouting"));
+  assert.match(await propose(rig, "c"), /^refused: .*a result that a caller has received/);
+  rig.deploy(Plain);
+  await expectJournal(rig, "1/0/old;2/0/b;");
+});
+
+const Json = load("json");
+
+scenario("a snapshot in JSON may gain a property, but not lose one", Json, async (rig) => {
+  await saveOneCommand(rig);
+  const Added = load("jsonAdded");
+  for (const node of NODES) {
+    rig.deploy(Added, [node]);
+    assert.equal(await call(rig.via(node), "propose", "b"), "b");
+    await rig.problems();
+  }
+  await assert.rejects(rig.group.export(), /a backup could lack data/);
+  assert.doesNotMatch(rig.platform.logs.join(), /does not answer/);
+
+  rig.deploy(load("jsonRenamed"));
+  assert.match(await propose(rig, "c"), /^refused: .*does not answer/);
+  rig.deploy(Json);
+  await rig.problems();
+  await expectJournal(rig, "1/0/old;2/0/b;3/0/b;4/0/b;");
+});
 
 const ACCEPT = { acceptNewFormat: true };
 
 scenario("a recovery accepts a new format only when told to", Plain, async (rig, platform) => {
   await saveOneCommand(rig);
-  rig.deploy(load("extended"));
   await propose(rig, "b");
+  rig.deploy(load("extended"));
+  assert.match(await propose(rig, "refused"), /^refused: .*does not answer/);
   const excerpt = /at byte 1, '\\x001\/0\/old;' became '\\x00pages=0;1\/0\/old;'/;
   assert.match(await rig.problems(), excerpt);
   await assert.rejects(rig.group.recover(1, { acceptNewFormat: false }), /stored snapshot, so/);

@@ -1,78 +1,150 @@
-// Compares the digests of a replica's state with those of its peers, and with the one that it
-// stored before it restarted. The second comparison finds a change that was deployed to all
-// replicas at once. No side is assumed to be right.
+// Decides whether a replica's state is wrong. It is if a restart contradicts what was stored before
+// it (see evidence.ts and receipts.ts), or if both peers agree on another digest. A peer that is
+// wrong itself does not count, so a faulty deploy cannot silence the last sound replica.
 
 import type { Code } from "./code";
+import { GroupError } from "./errors";
+import { Evidence, likelyCauses } from "./evidence";
 import type { Flags } from "./links";
 import type { Machine } from "./machine";
 import { NODES } from "./places";
+import { Receipts } from "./receipts";
 import type { Check, Store } from "./store";
 
 const MAX_DIGESTS = 16;
-const CAUSES = "apply is not deterministic, or the class changed without a new version";
+/** How long a replica that has started waits for a silent peer's evidence, if it needs any. */
+const EVIDENCE_MS = 2000;
 const REMEDY =
   "roll back or deploy the correct class; if this report remains, check " +
   "export({ from: node }) before you call recover(node), which cannot be undone";
-const ADDED_FIELD =
-  'if the class has a new field, see "Adding a field" in REPLICATED-operations.md';
+/** The start of the error of a replica that is wrong. */
+export const REFUSAL = "the replica does not answer, because";
+
+/**
+ * What a replica knows about its own state. While it is "pending", it has not examined all the
+ * evidence. If it is "excused", its digests may differ although nothing is wrong.
+ */
+export type Standing = "pending" | "sound" | "excused" | "contradicted" | "outvoted";
+
+/** The digest on which both peers agreed against this replica. */
+export interface Vote {
+  slot: number;
+  digest: string;
+  /** A peer had kept running while this replica restarted, so the change was made here. */
+  final: boolean;
+}
+
+export function isWrong(standing: Standing | undefined): boolean {
+  return standing === "contradicted" || standing === "outvoted";
+}
+
+function serves(standing: Standing | undefined): boolean {
+  return standing === "sound" || standing === "excused";
+}
 
 function remember(digests: Map<number, string>, slot: number, digest: string): void {
   digests.set(slot, digest);
   if (digests.size > MAX_DIGESTS) digests.delete(Math.min(...digests.keys()));
 }
 
-function failuresDiffer(slot: number, before: number, now: number): string {
-  const counts = `${before} commands had failed, and now ${now} do`;
-  return `the state at slot ${slot} differs after a restart: ${counts}`;
-}
-
 class Peer {
   digests = new Map<number, string>();
-  /** The last slot at which this peer's digest was compared. */
+  /** The last slot at which this peer's digest was compared, and the last at which it was equal. */
   compared = 0;
+  agreed = 0;
   /** The peer has reported a difference, which may be with the third replica. */
   disputed = false;
+  /** It is missing until the peer has been heard. */
+  standing: Standing | undefined;
 
   constructor(readonly disk = "") {}
 }
 
 export class Audit {
   latest: NonNullable<Flags["check"]> = [];
+  standing: Standing = "pending";
+  /** The last slot that the storage held at the start. */
+  held: number | undefined;
+  readonly evidence: Evidence;
+  readonly receipts: Receipts;
   private digests = new Map<number, string>();
   private peers = NODES.map(() => new Peer());
   private disputes: Record<number, { disk: string; slot: number }>;
-  private stored: Check | undefined;
-  /** The result of repeating the stored check after a restart. */
-  private repeated: Check | undefined;
-  private failures: { slot: number; count: number };
-  private failuresProblem: string | undefined;
+  private vote: Vote | undefined;
+  private applied = 0;
+  /** The slot of the check that was stored before the start. */
+  private checkedBefore: number;
+  private firstHeardAt: number | undefined;
+  private hasWaited = false;
+  private hasAdded = false;
 
   constructor(
+    private node: number,
     private store: Store,
     private code: Code,
     private machine: Machine,
   ) {
     this.disputes = store.get("disputes") ?? {};
-    this.stored = store.get("check");
-    this.failures = store.get("failures") ?? { slot: 0, count: 0 };
+    this.vote = store.get("outvoted") ?? undefined;
+    this.evidence = new Evidence(store, code, machine);
+    this.checkedBefore = this.evidence.slot;
+    this.receipts = new Receipts(node, store, (peer) => this.disputes[peer]?.slot);
   }
 
   get storedSlot(): number {
-    return this.stored?.slot ?? 0;
+    return this.evidence.slot;
+  }
+
+  get serves(): boolean {
+    return serves(this.standing);
+  }
+
+  get isWrong(): boolean {
+    return isWrong(this.standing);
+  }
+
+  /** The error for callers, if this replica's state is wrong. It does not quote the state. */
+  get refusal(): GroupError | undefined {
+    if (!this.isWrong) return undefined;
+    return new GroupError("state", `${REFUSAL} ${this.ownProblem}; ${REMEDY}`);
+  }
+
+  /** Whether the evidence is complete, or the peers have had their time to add to it. */
+  get isSettled(): boolean {
+    if (this.standing === "pending") return false;
+    // A replica that was behind relies on its peer to wait for the third one.
+    return this.allHeard || this.waitIsOver || this.others.every((p) => p.standing !== "pending");
+  }
+
+  get waitIsOver(): boolean {
+    this.hasWaited ||= Date.now() - (this.firstHeardAt ?? Date.now()) >= EVIDENCE_MS;
+    return this.hasWaited;
   }
 
   get problems(): string[] {
     const problems = Object.entries(this.disputes).map(
       ([node, { slot }]) =>
-        `the state differs from replica ${node}'s at slot ${slot}: ${this.likelyCauses}`,
+        `the state differs from replica ${node}'s at slot ${slot}: ${likelyCauses(this.code)}`,
     );
-    const { replayProblem } = this;
-    return replayProblem ? [...problems, `${replayProblem}; ${REMEDY}`] : problems;
+    if (this.isWrong) return [...problems, this.refusal!.message];
+    const { finding } = this.evidence;
+    return finding ? [...problems, `${finding.problem}; ${REMEDY}`] : problems;
   }
 
   /** Whether some replica has found a difference, so that the log should be kept. */
   get mustKeepLog(): boolean {
     return this.problems.length > 0 || this.peers.some((peer) => peer.disputed);
+  }
+
+  get anyIsWrong(): boolean {
+    const { others } = this;
+    if (this.isWrong || others.some((peer) => isWrong(peer.standing))) return true;
+    // A peer may not have learned yet that it is outvoted.
+    const allSound = [this, ...others].every(({ standing }) => standing === "sound");
+    const agreeing = others.filter((peer) => peer.agreed >= this.storedSlot);
+    return (
+      allSound && agreeing.length === 1 && others.every((p) => p.compared >= this.storedSlot)
+    );
   }
 
   /** Why the version must not rise, which would rule out a rollback. */
@@ -81,29 +153,25 @@ export class Audit {
     return this.problems[0] ?? "another replica reports that states differ; see status()";
   }
 
-  differsFrom(node: number): boolean {
-    return this.machine.version > 0 && node in this.disputes;
+  /** Reports whether this replica's snapshot must not go to a peer. */
+  withholdsFrom(node: number): boolean {
+    // A replica that a restart has contradicted took its snapshot before that.
+    return this.vote !== undefined || (this.machine.version > 0 && node in this.disputes);
   }
 
   compared(node: number, slot: number): boolean {
     return this.peers[node]!.compared >= slot;
   }
 
+  /** Takes a check of the current state. */
   record(check: Check): void {
     const { slot, digest } = check;
-    if (slot === this.storedSlot) {
-      // The class now saves a field that it had omitted, so its digest rightly differs.
-      if (digest && this.stored?.omitted?.some((name) => !check.omitted?.includes(name)))
-        this.stored = this.store.set("check", { ...check, failures: this.stored.failures });
-      this.repeated = check;
-      this.report();
-    }
+    const { evidence } = this;
+    this.reach(slot);
     if (!digest) return;
     // Keep a check that the replay contradicts, so that the next restart repeats it.
-    if (slot > this.storedSlot && !(this.replayProblem && this.code.version)) {
-      this.stored = this.store.set("check", check);
-      this.repeated = undefined;
-    }
+    const isContested = this.isWrong || (evidence.finding && this.code.version);
+    if (slot > evidence.slot && !isContested) evidence.keep(check);
     this.latest = [slot, digest];
     remember(this.digests, slot, digest);
     for (const node of NODES) this.compare(node, slot);
@@ -111,62 +179,136 @@ export class Audit {
 
   /** Moves the stored check to a later slot, at which the peers make none. */
   advance(slot: number, digest: string | undefined): void {
-    if (!this.stored || !digest || this.replayProblem) return;
-    this.stored = this.store.set("check", { ...this.stored, slot, digest });
-    this.repeated = undefined;
+    const { stored, finding } = this.evidence;
+    if (stored && digest && !finding) this.evidence.keep({ ...stored, slot, digest });
   }
 
-  /**
-   * Stores the number of failed commands before their callers get the errors. Without `versionOf`,
-   * such a command may be one that the next version knows, and would execute after the deploy.
-   */
-  recordFailures(slot: number): void {
-    const count = this.machine.ledger.failures;
-    if (this.code.hasVersionOf || this.failuresProblem) return;
-    if (slot > this.failures.slot && count !== this.failures.count)
-      this.failures = this.store.set("failures", { slot, count });
+  /** Notes that the machine has applied all slots up to this one. */
+  reach(slot: number): void {
+    this.applied = slot;
+    this.review();
   }
 
-  verifyFailures(slot: number): void {
-    const count = this.machine.ledger.failures;
-    if (slot !== this.failures.slot || count === this.failures.count) return;
-    this.failuresProblem = failuresDiffer(slot, this.failures.count, count);
-    this.report();
+  /** Notes the last slot in which the replica had voted before it started. */
+  noteVotes(lastSlot: number): void {
+    this.held ??= Math.max(lastSlot, this.applied);
   }
 
-  noteFlags(node: number, disk: string, { check = [], disputed = false }: Flags): void {
-    const [slot, digest] = check;
+  /** Call this before a caller gets the outcome of a command. */
+  acknowledge(): void {
+    if (this.evidence.repeatable) this.receipts.issue();
+  }
+
+  noteFlags(node: number, disk: string, flags: Flags): void {
+    const { check: [slot, digest] = [], disputed = false, standing, receipts = {} } = flags;
     if (this.peers[node]!.disk !== disk) this.peers[node] = new Peer(disk);
     // A peer with a new disk no longer has the state that differed.
     if ((this.disputes[node]?.disk ?? disk) !== disk) this.clearDispute(node);
     const peer = this.peers[node]!;
     peer.disputed = disputed;
-    if (!slot || !digest) return;
-    remember(peer.digests, slot, digest);
-    this.compare(node, slot);
+    // Package 0.12 does not say whether a difference is with its own stored digest.
+    peer.standing = standing ?? (disputed ? "excused" : "sound");
+    this.firstHeardAt ??= Date.now();
+    this.receipts.note(node, receipts);
+    if (slot && digest) {
+      remember(peer.digests, slot, digest);
+      this.compare(node, slot);
+    }
+    this.review();
   }
 
-  private get likelyCauses(): string {
-    return this.code.guest?.differenceAdvice ?? `${CAUSES}; ${ADDED_FIELD}`;
+  /** Notes that the state at a slot has become the snapshot. */
+  noteSnapshot(slot: number, exact: boolean): void {
+    this.evidence.saved(slot, exact);
+    this.receipts.startAt(slot);
+    if (this.evidence.repeatable) this.receipts.renew();
   }
 
-  private get replayProblem(): string | undefined {
-    const { stored, repeated } = this;
-    if (this.failuresProblem) return this.failuresProblem;
-    if (!stored || !repeated) return undefined;
-    const start = `the state at slot ${stored.slot} differs after a restart`;
-    if (stored.failures !== repeated.failures)
-      return failuresDiffer(stored.slot, stored.failures, repeated.failures);
-    if (!repeated.digest || stored.digest === repeated.digest) return undefined;
-    if (stored.classVersion === repeated.classVersion) return `${start}: ${this.likelyCauses}`;
-    // This replica has missed a rise, after which a class need not save the old form any more.
-    // Without a snapshot, it may instead have replayed the log on other field initializers.
-    if (this.machine.version > stored.version && this.store.get("snapshot")) return undefined;
-    const advice = this.code.guest ? "" : `; ${ADDED_FIELD}`;
-    return (
-      `${start}: versions ${stored.classVersion} and ${repeated.classVersion} of the class must ` +
-      `apply and save alike while the group is at version ${stored.version}${advice}`
-    );
+  /** Stores the receipts of the peers that have fallen silent, because they may stay so. */
+  afterTurn(isSilent: (peer: number) => boolean): void {
+    for (const node of NODES) if (isSilent(node)) this.receipts.keep(node, this.storedSlot);
+    this.review();
+  }
+
+  /** Brings `standing` up to date. */
+  private review(): void {
+    const { evidence, receipts } = this;
+    receipts.check(this.applied, evidence.repeatable);
+    // Otherwise the correct class would contradict what this one has stored.
+    if (receipts.broken) evidence.discardAgreeing();
+    if (this.vote) this.reviewVote(this.vote);
+
+    const before = this.standing;
+    this.standing = this.judge();
+    if (this.standing === "sound" && this.countVotes()) this.standing = "outvoted";
+    if (this.standing !== before) this.report();
+  }
+
+  private judge(): Standing {
+    const { evidence, receipts } = this;
+    const { finding } = evidence;
+    if (this.vote) return "outvoted";
+    if (receipts.broken || (finding && !finding.excused)) return "contradicted";
+    if (this.applied < evidence.slot || !receipts.allChecked || this.awaitsPeer) return "pending";
+    // Only a difference is worth the cost of restoring the snapshot on a spare.
+    const differs = Object.keys(this.disputes).length > 0;
+    this.hasAdded ||= evidence.repeatable && (!!finding || (differs && evidence.extendsSnapshot));
+    return this.hasAdded || !evidence.repeatable ? "excused" : "sound";
+  }
+
+  /** Whether a peer that has not been heard may have answered a command of the replayed log. */
+  private get awaitsPeer(): boolean {
+    const { held = 0, applied, receipts } = this;
+    if (this.allHeard || this.waitIsOver) return false;
+    if (this.firstHeardAt === undefined || applied < held) return true;
+    return Math.min(receipts.lastResult, held) > Math.max(receipts.covered, this.checkedBefore);
+  }
+
+  /** Records the vote, if both peers agree against this replica's stored check. */
+  private countVotes(): boolean {
+    const { slot, stored } = this.evidence;
+    const [a, b] = this.others.map((p) => (p.standing === "sound" ? p.digests.get(slot) : ""));
+    if (!stored || !a || a !== b || a === stored.digest) return false;
+    this.vote = { slot, digest: a, final: this.receipts.hasSenior };
+    this.store.set("outvoted", this.vote);
+    this.receipts.withdraw();
+    this.evidence.discardFailures();
+    return true;
+  }
+
+  private reviewVote({ slot, digest, final }: Vote): void {
+    const { evidence, others } = this;
+    const { repeated } = evidence;
+    const isCorrected = repeated?.slot === slot && repeated.digest === digest;
+    const hasConverged = others.some((peer) => peer.agreed > slot && serves(peer.standing));
+    // A rollback has shown that the majority was the wrong side.
+    const isOverturned = !final && others.every((peer) => peer.standing === "contradicted");
+    // Package 0.12 has run here since, and has stored another check.
+    const isOutdated = evidence.slot !== slot;
+    if (!isCorrected && !hasConverged && !isOverturned && !isOutdated) return;
+
+    if (isCorrected) evidence.accept({ ...repeated, outline: null });
+    else if (hasConverged) evidence.discardCheck();
+    this.vote = undefined;
+    this.store.set("outvoted", null);
+  }
+
+  private get ownProblem(): string | undefined {
+    const { vote, evidence, receipts, code } = this;
+    if (vote)
+      return `its state at slot ${vote.slot} differs from the majority's: ${likelyCauses(code)}`;
+    const { finding } = evidence;
+    if (finding && !finding.excused) return finding.problem;
+    const result = `a result that a caller has received by slot ${receipts.broken?.slot}`;
+    return `${result} differs after a restart: ${likelyCauses(code)}`;
+  }
+
+  private get others(): Peer[] {
+    return this.peers.toSpliced(this.node, 1);
+  }
+
+  private get allHeard(): boolean {
+    return this.others.every((peer) => peer.standing);
   }
 
   private compare(node: number, slot: number): void {
@@ -175,6 +317,9 @@ export class Audit {
     if (!ours || !theirs) return;
     peer.compared = Math.max(peer.compared, slot);
     if (ours === theirs) {
+      peer.agreed = Math.max(peer.agreed, slot);
+      // A replica with new storage cannot see by itself that its class has added a property.
+      if (peer.standing === "excused" && slot === this.storedSlot) this.evidence.noteExtended();
       if (dispute && slot >= dispute.slot) this.clearDispute(node);
     } else if (!dispute) {
       this.disputes[node] = { disk: peer.disk, slot };

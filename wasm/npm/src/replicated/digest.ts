@@ -7,7 +7,7 @@ import { bytesOf, formatPath, isPlainArray, kindOf, type Step } from "./codec";
 import { toBase64 } from "./parts";
 
 /** Splits a value into a label and its children. They have no `steps` if they are just numbered. */
-function split(value: unknown): { label: string; children: unknown[]; steps?: Step[] } {
+export function split(value: unknown): { label: string; children: unknown[]; steps?: Step[] } {
   const leaf = (label: string) => ({ label, children: [] });
   if (typeof value === "function") return leaf("function");
   if (typeof value !== "object" || value === null)

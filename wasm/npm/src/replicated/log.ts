@@ -89,7 +89,7 @@ export class Log {
     // This write begins the transaction, so that no message leaves before the snapshot is durable.
     this.store.fence();
     const checkpoint = { slot, bytes: unpack(snapshot)[0]! };
-    if (slot > this.state.seen) this.state.load(slot, snapshot);
+    if (slot > this.state.seen) this.state.load(slot, snapshot, true);
     this.replica.installed(checkpoint);
     this.delivered = slot;
     this.flush();

@@ -42,6 +42,8 @@ class Ledger {
 /** The part of a snapshot that is stored as JSON. `version` is the number of its format. */
 interface Saved {
   version: 1 | 2;
+  /** In format 1, says that JSON has changed no value of the state. Package 0.12 never does. */
+  exact?: true | undefined;
   time: number;
   done: [id: string, [at: number, Outcome]][];
   keys?: [key: string, KeyUse][];
@@ -57,6 +59,12 @@ export function keyReused(key: string): TypeError {
 export function isFormat1(saved: Uint8Array): boolean {
   const start = '{"version":1,';
   return toText(saved.subarray(0, start.length)) === start;
+}
+
+/** Reports whether the class that saved a snapshot got exactly the same state back from it. */
+export function isExact(saved: Uint8Array): boolean {
+  const start = '{"version":1,"exact":true,';
+  return !isFormat1(saved) || toText(saved.subarray(0, start.length)) === start;
 }
 
 function forgetBefore(oldest: number, items: Map<string, [number, ...unknown[]]>): void {
@@ -265,11 +273,12 @@ export class Machine {
   /** Returns the whole state, or throws if `restore` would not bring it back. */
   save(): Uint8Array {
     const version = this.savesAs;
+    const state = this.capture(version);
     const common = { ...this.kind, time: this.time, done: [...this.done] };
     const saved: Saved = version
       ? { version: 2, ...common, keys: [...this.keys], ledger: { ...this.ledger, version } }
-      : { version: 1, ...common };
-    const [head, state] = [JSON.stringify(saved), this.capture(version)];
+      : { version: 1, exact: !this.code.jsonWarning || undefined, ...common };
+    const head = JSON.stringify(saved);
     this.savedSize = state?.length ?? 0;
     return toBytes(state ? `${head.slice(0, -1)},"state":${state}}` : head);
   }

@@ -116,7 +116,7 @@ export class Site implements Home {
     });
     await this.joining;
     this.checkInService();
-    this.state ??= new State(this.store, this.code);
+    this.state ??= new State(this.node, this.store, this.code);
     // A halted replica takes no snapshots, so it stops voting before its log outgrows the memory.
     if (this.state.halted && this.state.logFullError) throw this.state.halted;
     try {

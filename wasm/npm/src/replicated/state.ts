@@ -13,12 +13,13 @@ import type { Code } from "./code";
 import { Unstorable } from "./codec";
 import { type Entry, readEntry } from "./entry";
 import { GroupError, SensitiveError, stateError } from "./errors";
-import { isFormat1, Machine } from "./machine";
+import { isExact, isFormat1, Machine } from "./machine";
 import { unpack } from "./parts";
 import { NODES } from "./places";
 import { salvage } from "./seed";
 import { newSeed } from "./seeded";
 import type { Store } from "./store";
+import { watchingClock } from "./unseeded";
 import { type Slot, slotsOf } from "./wire";
 
 /** A check is due after this many bytes of log, or the size of the state if that is larger. */
@@ -36,6 +37,8 @@ const [SMALL_BYTES, SMALL_RATIO] = [128 << 10, 64];
 /** After this long without a call, a group has paused. After the second, it is about to sleep. */
 export const PAUSE_MS = 500;
 const BEFORE_SLEEP_MS = 2500;
+/** Stands for the digest of a state that `save` refuses. */
+const NO_DIGEST = "unsavable";
 
 type Chosen = Slot & { bytes: Uint8Array };
 
@@ -61,7 +64,7 @@ export class State {
   private uncheckedBytes = 0;
   /** Whether commands have been applied to the state in the snapshot. */
   private changed = false;
-  /** The last slot that was executed from storage. */
+  /** The last command that the storage held at the start, and that no stored check covered. */
   private replayed = 0;
   private logBytes = 0;
   private snapshotBytes = 0;
@@ -71,15 +74,16 @@ export class State {
   private rehearsal: { of: string; initial?: string | undefined; problem?: string } | undefined;
 
   constructor(
+    node: number,
     private store: Store,
     readonly code: Code,
   ) {
     this.machine = new Machine(code);
-    this.audit = new Audit(store, code, this.machine);
+    this.audit = new Audit(node, store, code, this.machine);
     this.usesSeeds = store.get("usesSeeds") ?? false;
     code.suspect ||= Boolean(store.get("check")?.omitted);
     const saved = store.snapshot();
-    if (saved) this.load(saved.slot, saved.bytes);
+    if (saved) this.load(saved.slot, saved.bytes, false);
   }
 
   get logIsLong(): boolean {
@@ -105,7 +109,7 @@ export class State {
 
   /** Whether a peer's snapshot may overwrite this state. */
   get acceptsSnapshot(): boolean {
-    return !this.machine.version || !this.audit.problems.length;
+    return this.machine.version ? !this.audit.problems.length : !this.audit.isWrong;
   }
 
   get runsTimers(): boolean {
@@ -133,8 +137,8 @@ export class State {
     return this.usesSeeds && !guest && !effects ? newSeed() : undefined;
   }
 
-  /** Replaces the state with a snapshot. */
-  load(slot: number, snapshot: Uint8Array): void {
+  /** Replaces the state with a snapshot, which is `foreign` if a peer has sent it. */
+  load(slot: number, snapshot: Uint8Array, foreign: boolean): void {
     const [, saved, ...records] = unpack(snapshot);
     if (!isFormat1(saved!)) this.store.upgrade();
     this.halted = this.unsavable = this.candidate = undefined;
@@ -144,16 +148,17 @@ export class State {
     this.attempt(() => this.machine.restore(saved!));
     this.checked = { slot: 0, version: this.machine.version };
     this.snapshotBytes = saved!.length;
-    this.execute(
-      records.map((bytes) => ({ ...slotsOf(bytes)[0]!, bytes: bytes.slice() })),
-      true,
-    );
+    const later = records.map((bytes) => ({ ...slotsOf(bytes)[0]!, bytes: bytes.slice() }));
+    const base = later[0]?.slot ?? slot;
+    this.audit.receipts.restartAt(base);
+    if (!this.halted) this.audit.evidence.restored(base, saved!, isExact(saved!), foreign);
+    this.execute(later, true);
     this.seen = slot;
     if (this.halted) return;
     this.applied = slot;
-    // Format 1 does not hold the entry of its check, which must be repeated before the first rise.
-    if (!records.length && this.code.version && slot === this.audit.storedSlot)
-      this.check(slot, true);
+    // Format 1 does not hold the entry of its check, which must be repeated all the same.
+    if (!records.length && slot === this.audit.storedSlot) this.check(slot, true);
+    this.audit.reach(slot);
   }
 
   execute(chosen: Chosen[], replaying: boolean): void {
@@ -167,16 +172,30 @@ export class State {
       this.seen = slot;
       this.logBytes += sizeOf([bytes]);
       if (entry?.version) this.store.upgrade();
-      if (entry && entry.checkAfter === undefined) this.apply(entry, bytes);
+      const isCommand = entry && entry.checkAfter === undefined;
+      if (isCommand) this.apply(slot, entry, bytes);
       if (this.halted) continue;
-      this.audit.verifyFailures(slot);
-      if (replaying) this.replayed = slot;
+      this.audit.evidence.verifyFailures(slot);
+      // The storage may hold a command without the news that it is chosen.
+      const isReplay = isCommand && (replaying || slot <= (this.audit.held ?? 0));
+      if (isReplay && slot > this.audit.storedSlot) this.replayed = slot;
       // A check costs as much as the state is large, so skip those that a later one supersedes.
       if (slot === checks.at(-1) || slot === this.audit.storedSlot) this.check(slot, replaying);
       if (entry) this.candidate?.push(bytes);
       this.applied = slot;
     }
-    if (fresh.length && !this.halted) this.audit.recordFailures(this.applied);
+    if (!fresh.length || this.halted) return;
+    this.audit.reach(this.applied);
+    if (this.audit.serves) this.audit.evidence.recordFailures(this.applied);
+  }
+
+  /** Reports whether the check that follows a restart has yet to be compared with some peers'. */
+  awaitsComparison(digestPeers: number[]): boolean {
+    const { audit, replayed: slot } = this;
+    if (!slot || audit.waitIsOver) return false;
+    const getsDigest =
+      this.comparable && this.stateIsSmall && !this.jsonWarning && !this.unsavable;
+    return getsDigest && !digestPeers.every((node) => audit.compared(node, slot));
   }
 
   /**
@@ -227,8 +246,8 @@ export class State {
     )
       return true;
     // A deploy may have caused the restart, so compare while the peers still run the old code.
-    const restarted = this.replayed > Math.max(checked.slot, this.audit.storedSlot);
-    if (restarted && machine.version && this.stateIsSmall) return true;
+    const restarted = this.replayed > checked.slot;
+    if (restarted && this.stateIsSmall) return true;
     if (idleMs >= BEFORE_SLEEP_MS) return this.worthSaving || this.unsavable !== undefined;
     return idleMs >= PAUSE_MS && uncheckedBytes > Math.max(LONG_LOG_BYTES, snapshotBytes);
   }
@@ -240,14 +259,16 @@ export class State {
   takeSnapshot(digestPeers: number[]): Uint8Array[] | undefined {
     const { candidate, audit, machine } = this;
     if (!candidate || this.halted || this.unsavable) return undefined;
-    // Until the stored check is repeated, the peers may only agree on what a new class has misread.
-    if (this.applied < audit.storedSlot) return undefined;
+    // Until the evidence is complete, the peers may only agree on what a new class has misread. And
+    // while a replica is wrong, a rollback needs the log.
+    if (!audit.isSettled || audit.anyIsWrong) return undefined;
     const agrees = (node: number) => audit.compared(node, this.checked.slot);
     const overdue = this.logBytes > this.snapshotBytes + OVERDUE_BYTES;
     const agreed =
       !audit.mustKeepLog && NODES.some(agrees) && (overdue || digestPeers.every(agrees));
-    // Without a version, a difference is only a warning, and must not let the log grow.
-    if (!agreed && (machine.version || !this.logIsLong)) return undefined;
+    // Without a version, a difference with no side known to be wrong must not let the log grow.
+    const hasCompared = overdue || this.jsonWarning || digestPeers.every(agrees);
+    if (!agreed && (machine.version || !this.logIsLong || !hasCompared)) return undefined;
     this.candidate = undefined;
     // Format 1 has no place for later entries, so the state is saved again.
     const parts = machine.version ? candidate : this.trySave(() => this.saveWhole());
@@ -258,6 +279,7 @@ export class State {
         this.applied,
         this.trySave(() => machine.digest()),
       );
+    audit.noteSnapshot(machine.version ? this.checked.slot : this.applied, !this.jsonWarning);
     this.changed = machine.version > 0 && this.uncheckedBytes > 0;
     this.snapshotBytes = parts[0]!.length;
     this.logBytes = sizeOf(parts.slice(1));
@@ -296,11 +318,22 @@ export class State {
     return slots;
   }
 
-  private apply(entry: Entry, bytes: Uint8Array): void {
+  private apply(slot: number, entry: Entry, bytes: Uint8Array): void {
     if (this.halted) return;
     // A snapshot must name the version of its entries, and the new version may save differently.
     if (entry.version > this.machine.version) this.candidate = this.unsavable = undefined;
-    this.attempt(() => this.machine.apply(entry));
+    const { machine, code, audit } = this;
+    const { id, key, action, seed, initial, version } = entry;
+    if (initial && !machine.ledger.used) audit.evidence.noteInitial(initial, version);
+    // The remembered outcome of a repeated command may come from a snapshot, or from package 0.12.
+    const isNew = !action && !machine.outcomeOf(id) && !(key && machine.hasKey(key));
+    const apply = () => this.attempt(() => machine.apply(entry));
+    if (seed || code.guest || code.effects) apply();
+    else watchingClock(() => audit.evidence.noteUnrepeatable(slot), apply);
+
+    // An effect has its outcome in the log, where no replay can change it.
+    const outcome = isNew && !code.effects && machine.outcomeOf(id);
+    if (outcome) audit.receipts.add(slot, outcome, code.guest !== undefined);
     this.uncheckedBytes += sizeOf([bytes]);
     this.changed = true;
   }
@@ -322,14 +355,20 @@ export class State {
     };
     const digest = this.comparable ? this.trySave(examine) : undefined;
     const omitted = this.omission && { omitted: code.omitted };
-    this.audit.record({
-      slot,
-      version,
-      classVersion: code.version,
-      failures,
-      digest,
-      ...omitted,
-    });
+    const check = { slot, version, classVersion: code.version, failures, digest, ...omitted };
+    if (slot === this.audit.storedSlot)
+      this.audit.evidence.repeat(check, digest ?? this.digestUntested());
+    this.audit.record(check);
+  }
+
+  /** A class that fails the test of `save` and `restore` may have misread the snapshot, too. */
+  private digestUntested(): string | undefined {
+    if (!this.comparable) return undefined;
+    try {
+      return this.machine.digest();
+    } catch {
+      return NO_DIGEST;
+    }
   }
 
   /** Returns the first part of a snapshot, unless it might lose a field. */

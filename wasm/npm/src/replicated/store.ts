@@ -9,9 +9,12 @@
 // treated as persisted as soon as it is written.
 
 import type * as api from "@synodlab/synod";
+import type { Vote } from "./audit";
 import { newerPackage } from "./entry";
+import type { Outline } from "./outline";
 import { join, pack, unpack } from "./parts";
 import type { Paths } from "./places";
+import type { Receipt } from "./receipts";
 import type { TraceEvent } from "./recorder";
 import type { Sql } from "./runtime";
 import { isHeader } from "./wire";
@@ -32,6 +35,10 @@ export interface Check {
   failures: number;
   /** It is missing if the class cannot save the state in the form of `version`. */
   digest: string | undefined;
+  /** It is null if the state has too many different properties. Package 0.12 stores none. */
+  outline?: Outline | null;
+  /** The class had added a property to the state in the snapshot. */
+  extended?: boolean | undefined;
   /** The fields that the class did not save, and that the digest therefore does not cover. */
   omitted?: string[];
 }
@@ -50,7 +57,10 @@ interface Facts {
   locations: string[];
   /** All three replicas have been seen to understand the seeds in entries. */
   usesSeeds: boolean;
-  check: Check;
+  check: Check | null;
+  /** The newest receipt of each replica, by node. */
+  receipts: (Receipt | null)[];
+  outvoted: Vote | null;
   /** The number of commands that had failed up to a slot. */
   failures: { slot: number; count: number };
   /** The peers whose state differs from this replica's, by node. */

@@ -2,6 +2,7 @@
 // strike and code is deployed. Then the faults end, and the group must recover completely.
 
 import type * as api from "@synodlab/synod/testing";
+import { REFUSAL } from "../replicated/audit";
 import { Callers } from "./callers";
 import { FAULTS, type Faults } from "./faults";
 import { History } from "./history";
@@ -59,6 +60,9 @@ export function runTrial(plan: Plan, report: api.SimulationReport, Kind = Trial)
     const trial = new Kind(platform, plan, report);
     const { history } = trial;
     await trial.run().catch((error: unknown) => history.fail(String(error)));
+    // The callers do not notice one replica's refusal, because they ask the other two.
+    const refusal = platform.logs.find((line) => line.includes(REFUSAL));
+    if (refusal) history.fail(refusal);
     if (history.failure) throw new SimulationError(plan.seed, history.failure, history.steps);
     return trial;
   });

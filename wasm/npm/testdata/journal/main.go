@@ -20,6 +20,13 @@ var variant string
 // Only the variant "extended" writes this field. The others skip it.
 const addedField = "pages=0;"
 
+// jsonFormats has the snapshots of the variants that write JSON.
+var jsonFormats = map[string]string{
+	"json":        `{"Text":%q}`,
+	"jsonAdded":   `{"Text":%q,"Pages":1}`,
+	"jsonRenamed": `{"Body":%q}`,
+}
+
 type journal struct {
 	text    []byte
 	version int
@@ -40,6 +47,9 @@ func (j *journal) Apply(slot uint64, command []byte) []byte {
 		time.Sleep(time.Hour)
 	}
 	j.text = append(append(j.text, command...), ';')
+	if variant == "shouting" {
+		return bytes.ToUpper(command)
+	}
 	return command
 }
 
@@ -76,6 +86,9 @@ func (j *journal) Snapshot() io.WriterTo {
 		j.text = nil
 		panic("out of paper")
 	}
+	if format, ok := jsonFormats[variant]; ok {
+		return bytes.NewBuffer(fmt.Appendf(nil, format, j.text))
+	}
 	b := bytes.NewBuffer([]byte{byte(j.version)})
 	if variant == "omitting" {
 		return b
@@ -99,6 +112,14 @@ func (j *journal) Snapshot() io.WriterTo {
 
 func (j *journal) Restore(r io.Reader) error {
 	b, err := io.ReadAll(r)
+	if format, ok := jsonFormats[variant]; ok {
+		// As in package json, a missing property is no error.
+		name, _, _ := strings.Cut(format, ":")
+		_, value, _ := strings.Cut(string(b), name+":")
+		text, _, _ := strings.Cut(strings.TrimPrefix(value, `"`), `"`)
+		j.text = []byte(text)
+		return err
+	}
 	if int(b[0]) != j.version {
 		return fmt.Errorf("format %d at version %d", b[0], j.version)
 	}

@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import { type Command, duration, QUIET_MS, scenario, V0, V1 } from "./fixtures";
 
 const PACES = [
-  { pace: "busy", pauseMs: 0, commands: 200, maxRows: 3.7 },
-  { pace: "slow", pauseMs: 1000, commands: 100, maxRows: 4 },
+  { pace: "busy", pauseMs: 0, commands: 200, maxRows: 4.7 },
+  { pace: "slow", pauseMs: 1000, commands: 100, maxRows: 5 },
   { pace: "sleeping", pauseMs: QUIET_MS, commands: 5, maxRows: 36 },
 ];
 

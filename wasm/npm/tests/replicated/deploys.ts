@@ -151,7 +151,8 @@ for (const updated of [[0], [0, 1]])
     assert.match(p.logs.join(), /changed without a new version/);
     assert.deepEqual(rig.snapshotSlots(), slots);
     rig.deploy(V1);
-    await acceptRepair(rig, ["a", "b"]);
+    if (updated.length === 1) await rig.expect(["a", "b"]);
+    else await acceptRepair(rig, ["a", "b"]);
   });
 
 for (const [name, Class] of Object.entries({ V0, V1 }))
@@ -167,9 +168,9 @@ for (const [name, Class] of Object.entries({ V0, V1 }))
     },
   );
 
-/** Checks the repaired state, and discards the digests that were stored under the faulty class. */
+/** Checks that the group answers again, and discards the digests that a faulty majority stored. */
 async function acceptRepair(rig: Rig, items: unknown[]): Promise<void> {
-  for (const node of NODES) assert.deepEqual(await rig.via(node).read(), items);
+  assert.deepEqual(await rig.group.read(), items);
   await rig.group.recover(0);
   await rig.expect(items);
 }
@@ -187,11 +188,12 @@ scenario("an unversioned change is detected in a group that is never idle", V1, 
   await rig.group.propose(add("a"));
   for (const node of [2, 1, 0]) {
     rig.deploy(changed(V1), [node]);
-    await keepBusy(rig, 6);
+    if (node) await keepBusy(rig, 6);
   }
+  await assert.rejects(rig.group.read(), { code: "state" });
   assert.match(await rig.problems(), /changed without a new version/);
   rig.deploy(V1);
-  await acceptRepair(rig, ["a"]);
+  await rig.expect(["a"]);
 });
 
 scenario("a group can be repaired after a deploy accepts a failed command", V1, async (rig) => {
@@ -222,18 +224,28 @@ scenario("a diverged, isolated replica keeps its state for recovery", V1, async 
   await rig.fillLog();
   assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
   p.network.heal();
-  assert.deepEqual(await rig.via(2).read(), ["a"]);
+  assert.deepEqual(JSON.parse(await rig.group.export({ from: 2 })).state, ["a"]);
   await rig.group.recover(2);
   await rig.expect(["a"]);
 });
 
-scenario("without a version, diverging states only cause a warning", V0, async (rig, p) => {
-  rig.deploy(changed(V0), [0]);
-  await rig.group.propose(add("a"));
-  await rig.fillLog();
-  assert.match(p.logs.join(), /differs from replica 0/);
-  assert.ok(rig.snapshotSlots().every(Boolean));
-});
+scenario(
+  "without a version, states without a majority only cause a warning",
+  V0,
+  async (rig, p) => {
+    let calls = 0;
+    class Impure extends V0 {
+      override apply(command: Command, time: number, version: number) {
+        return super.apply({ ...command, value: calls++ }, time, version);
+      }
+    }
+    rig.deploy(Impure);
+    await rig.group.propose(add("a"));
+    await rig.fillLog();
+    assert.match(p.logs.join(), /differs from replica 0/);
+    assert.ok(rig.snapshotSlots().every(Boolean));
+  },
+);
 
 scenario("a snapshot that would break a rollback is not stored", Listing1, async (rig, p) => {
   class Reshaped extends Listing2 {
@@ -247,7 +259,7 @@ scenario("a snapshot that would break a rollback is not stored", Listing1, async
   await rig.group.propose(add("a"));
   await p.sleep(QUIET_MS);
   rig.deploy(Reshaped);
-  await rig.fillLog();
+  await assert.rejects(rig.fillLog(), { code: "state" });
   assert.match(await rig.problems(), /must apply and save alike/);
   rig.deploy(Listing1);
   await rig.expect(["a"]);

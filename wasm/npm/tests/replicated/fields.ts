@@ -77,8 +77,6 @@ for (const history of [
   [Untitled, Recipe, Untitled],
   [Untitled, Defaulting],
   [Untitled, Defaulting, Conditional],
-  [Defaulting, Conditional],
-  [Defaulting, Untitled],
 ])
   for (const ms of [0, QUIET_MS])
     scenario(
@@ -124,4 +122,14 @@ for (const [Old, New] of [
     rig.deploy(Recipe);
     await rig.group.propose(RENAME);
     await rig.expect(["Opera", "a"]);
+  });
+
+for (const Dropping of [Conditional, Untitled])
+  scenario(`${Dropping.name} may not drop a saved default`, Defaulting, async (rig, p) => {
+    await rig.group.propose(add("a"));
+    await p.sleep(QUIET_MS);
+    rig.deploy(Dropping);
+    await assert.rejects(rig.group.propose(add("b")), { code: "state" });
+    rig.deploy(Recipe);
+    await rig.expect(["Untitled", "a"]);
   });

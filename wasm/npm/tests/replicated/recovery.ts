@@ -145,7 +145,7 @@ scenario("a replica whose state differs does not move", V1, async (rig) => {
   rig.deploy(Changed, [0, 1]);
   await rig.group.propose(add("a"));
   await assert.rejects(rig.group.move(2, "oc"), { code: "refused" });
-  assert.deepEqual(await rig.via(2).read(), ["a"]);
+  assert.deepEqual(JSON.parse(await rig.group.export({ from: 2 })).state, ["a"]);
 });
 
 for (const [name, Class] of Object.entries({ V0, V1 }))

@@ -234,6 +234,8 @@ scenario("a class with a version tests restore before a large snapshot", V1, asy
   assert.match(await rig.problems(), /restore failed/);
 });
 
+const MISREAD = { code: "state", message: /differs after a restart/ };
+
 class Misreading extends Listing2 {
   override restore(saved: unknown[], version?: number) {
     this.items = version === 2 ? saved : [];
@@ -251,7 +253,7 @@ for (const Old of [V0, Listing1])
           if (inspected) await rig.problems();
           await p.sleep(QUIET_MS);
           rig.deploy(Misreading);
-          await assert.rejects(rig.group.propose(prepend("b")), NO_RISE);
+          await assert.rejects(rig.group.propose(prepend("b")), MISREAD);
           for (const node of NODES) {
             if (inspected) assert.match(await rig.problems(), /differs after a restart/);
             await assert.rejects(rig.via(node).propose(prepend("b")));
@@ -260,8 +262,7 @@ for (const Old of [V0, Listing1])
           rig.deploy(Remedy);
           for (const node of NODES) assert.deepEqual(await rig.via(node).read(), ["a"]);
           rig.deploy(Listing2);
-          // A replica that caught up from a snapshot has stored a digest of the misread state.
-          if (inspected && (await rig.problems())) await rig.group.recover(0);
+          await rig.problems();
           await rig.group.propose(prepend("c"));
           await rig.expect(["c", "a"]);
         },
@@ -272,7 +273,7 @@ scenario("a replica with new storage heeds its peers' evidence", Listing1, async
   await p.sleep(QUIET_MS);
   rig.deploy(Misreading);
   rig.object(2).wipe();
-  await assert.rejects(rig.via(2).propose(prepend("b")), NO_RISE);
+  await assert.rejects(rig.via(2).propose(prepend("b")), MISREAD);
   rig.deploy(Listing1);
   assert.deepEqual(await rig.group.read(), ["a"]);
 });

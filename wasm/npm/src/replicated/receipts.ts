@@ -1,0 +1,219 @@
+// Notices a replay that changes a result which a caller has received.
+//
+// Before a replica answers a command, it stores a receipt, which is a hash of the results since its
+// snapshot. The followers may not even have executed that command when all three restart, so each
+// replica also announces its receipt, and checks those of its peers.
+//
+// A peer's receipts bind a replica until that peer restarts, if it was answering before the replica
+// started. A deploy has then reached the replica first, so the peer runs the earlier code. Any other
+// difference between running replicas is for the majority to decide.
+
+import { digest } from "./digest";
+import { isFailure, type Outcome, resultOf } from "./outcome";
+import { NODES } from "./places";
+import type { Store } from "./store";
+
+/** The copies of the peers' receipts are stored after this many, at the latest. */
+const MAX_UNSTORED = 64;
+
+export interface Receipt {
+  /** The replica that has answered, and the slot of its last result. */
+  node: number;
+  slot: number;
+  /**
+   * Sums of the hashes of the results after a slot. They begin at several slots, because a peer
+   * whose snapshot is newer cannot compute the longest one.
+   */
+  sums: [after: number, sum: number][];
+  /** The replica's receipts up to this slot do not count, because it was outvoted. */
+  voided?: number | undefined;
+}
+
+/** What a replica tells its peers. */
+export interface Announcement {
+  /** Its own receipt, and the one of another replica that its results contradict. */
+  own?: Receipt | undefined;
+  broken?: Receipt | undefined;
+  /** The running instance has issued `own`. */
+  live?: boolean;
+}
+
+/** An error's message may change, and so may the order of a result's properties. */
+function hashOf(slot: number, outcome: Outcome, opaque: boolean): number {
+  let content: unknown = [];
+  if (!isFailure(outcome)) content = [opaque ? outcome : resultOf(outcome)];
+  return Number.parseInt(digest([slot, content]).slice(8), 16);
+}
+
+export class Receipts {
+  /** A receipt that this replica's results contradict. */
+  broken: Receipt | undefined;
+  /** The slot of the last result. */
+  lastResult = 0;
+  /** The newest receipt of each replica, and the slots of those in the storage. */
+  private latest: (Receipt | null)[];
+  private storedSlots: number[];
+  private unstored = 0;
+  /** The receipts that must hold before this replica answers. */
+  private due: Receipt[];
+  /** The peers that have been heard. For one that binds this replica, the next receipt to check. */
+  private heard = new Set<number>();
+  private seniors = new Map<number, Receipt | undefined>();
+  private live = false;
+  /** `totals[i]` is the sum of the hashes of the results up to slot `base + i`. */
+  private base = 0;
+  private totals = [0];
+
+  /** `differedAt` returns the slot from which a peer's state has been known to differ. */
+  constructor(
+    private node: number,
+    private store: Store,
+    private differedAt: (node: number) => number | undefined,
+  ) {
+    this.latest = store.get("receipts") ?? NODES.map(() => null);
+    this.storedSlots = this.latest.map((receipt) => receipt?.slot ?? 0);
+    this.due = this.latest.filter((receipt) => receipt !== null);
+  }
+
+  get announcement(): Announcement {
+    return { own: this.latest[this.node] ?? undefined, broken: this.broken, live: this.live };
+  }
+
+  get allChecked(): boolean {
+    return !this.due.length;
+  }
+
+  /** The last slot that a known receipt covers. */
+  get covered(): number {
+    return Math.max(...this.latest.map((receipt) => receipt?.slot ?? 0));
+  }
+
+  /** Whether a peer that was answering before this replica started is still running. */
+  get hasSenior(): boolean {
+    return this.seniors.size > 0;
+  }
+
+  /** Forgets the results up to the slot of a snapshot. */
+  startAt(base: number): void {
+    const kept = this.totals.slice(base - this.base);
+    this.totals = kept.length ? kept : [0];
+    this.base = base;
+  }
+
+  /** Forgets all results, because a snapshot at this slot has replaced the state. */
+  restartAt(base: number): void {
+    this.totals = [0];
+    this.base = base;
+    this.lastResult = 0;
+  }
+
+  /** Adds the outcome of a command. It is `opaque` if it only holds bytes. */
+  add(slot: number, outcome: Outcome, opaque: boolean): void {
+    const total = this.totals.at(-1)!;
+    while (this.base + this.totals.length < slot) this.totals.push(total);
+    this.totals.push((total + hashOf(slot, outcome, opaque)) >>> 0);
+    this.lastResult = slot;
+  }
+
+  /** Stores a receipt for all results so far, unless there is one. */
+  issue(): void {
+    const { node, base, lastResult: slot } = this;
+    const own = this.latest[node];
+    if (slot <= base || (own?.slot === slot && own.sums[0]?.[0] === base)) return;
+    const starts = [base];
+    for (let length = 1; slot - length > base; length *= 8) starts.push(slot - length);
+    const sums = starts.map((after): [number, number] => [after, this.sum(after, slot)]);
+    this.latest[node] = { node, slot, sums, voided: own?.voided };
+    this.live = true;
+    this.save();
+  }
+
+  /** Stores this replica's receipt again, if a new snapshot has made its longest sum useless. */
+  renew(): void {
+    if (this.live && this.latest[this.node]!.slot > this.base) this.issue();
+  }
+
+  /** Withdraws this replica's receipts, so that the correct code can replay its commands. */
+  withdraw(): void {
+    const own = this.latest[this.node];
+    if (!own) return;
+    this.latest[this.node] = { ...own, sums: [], voided: own.slot };
+    this.save();
+  }
+
+  note(peer: number, { own, broken, live }: Announcement): void {
+    const isFirst = !this.heard.has(peer);
+    this.heard.add(peer);
+    if (!live) this.seniors.delete(peer);
+    else if (isFirst) this.seniors.set(peer, undefined);
+    // The replica that has issued a broken receipt may be out of reach.
+    if (isFirst && broken && broken.slot > (this.latest[broken.node]?.voided ?? 0))
+      this.due.push(broken);
+    if (!own) return;
+    if (isFirst) this.due.push(own);
+    if (own.voided) this.discard(peer, own);
+
+    const known = this.latest[peer];
+    if (this.broken?.node === peer || (known && known.slot >= own.slot)) return;
+    this.latest[peer] = own;
+    if (this.seniors.has(peer)) this.seniors.set(peer, this.seniors.get(peer) ?? own);
+    if (++this.unstored >= MAX_UNSTORED) this.save();
+  }
+
+  /** Checks the receipts up to a slot. Unless the results are `repeatable`, they all pass. */
+  check(applied: number, repeatable: boolean): void {
+    const reached = this.due.filter(({ slot }) => slot <= applied);
+    if (reached.length) this.due = this.due.filter(({ slot }) => slot > applied);
+    for (const [peer, next] of this.seniors) {
+      if (!next || next.slot > applied) continue;
+      const newest = this.latest[peer]!;
+      reached.push(next);
+      if (newest.slot <= applied) reached.push(newest);
+      this.seniors.set(peer, newest.slot > applied ? newest : undefined);
+    }
+    if (this.broken || !repeatable) return;
+
+    this.broken = reached.find((receipt) => !this.holds(receipt));
+    if (!this.broken || this.broken.node === this.node) return;
+    // The next start must find the same evidence, even if it hears nothing from that peer.
+    this.latest[this.broken.node] = this.broken;
+    this.save();
+  }
+
+  /** Stores the copy of a peer's receipt, unless a check at `checkedSlot` has superseded it. */
+  keep(peer: number, checkedSlot: number): void {
+    const slot = this.latest[peer]?.slot ?? 0;
+    if (slot > Math.max(this.storedSlots[peer]!, checkedSlot, this.base)) this.save();
+  }
+
+  /** Drops the receipts that a peer has withdrawn. */
+  private discard(peer: number, newest: Receipt): void {
+    const isVoid = (receipt: Receipt | null | undefined) =>
+      receipt?.node === peer && receipt.slot <= newest.voided! && receipt.sums.length > 0;
+    this.due = this.due.filter((receipt) => !isVoid(receipt));
+    if (isVoid(this.broken)) this.broken = undefined;
+    if (isVoid(this.seniors.get(peer))) this.seniors.set(peer, undefined);
+    if (!isVoid(this.latest[peer])) return;
+    this.latest[peer] = newest;
+    this.save();
+  }
+
+  private holds({ node, slot, sums }: Receipt): boolean {
+    // Results that began from different states prove nothing about the code.
+    const differedAt = this.differedAt(node) ?? Number.POSITIVE_INFINITY;
+    return sums.every(
+      ([after, sum]) => after < this.base || after >= differedAt || sum === this.sum(after, slot),
+    );
+  }
+
+  private sum(after: number, slot: number): number {
+    const totalAt = (at: number) => this.totals[at - this.base] ?? this.totals.at(-1)!;
+    return (totalAt(slot) - totalAt(after)) >>> 0;
+  }
+
+  private save(): void {
+    this.store.set("receipts", this.latest);
+    this.storedSlots = this.latest.map((receipt) => receipt?.slot ?? 0);
+    this.unstored = 0;
+  }
+}
