@@ -125,8 +125,8 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
   /**
    * Makes the replicas compare their states, and reports on each. It needs no majority, and waits
    * 5 s for a silent object. Replicas also compare their states after the first command of each
-   * version, before each snapshot, and after most restarts. If all three restart at once, nothing
-   * verifies the commands since the last comparison.
+   * version, before each snapshot, and after most restarts. A replica whose state is wrong
+   * reports that here, and answers no command, read or `export()`.
    */
   status(): Promise<GroupStatus>;
   /**
@@ -156,7 +156,8 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
   /**
    * Rebuilds the group from one replica's state and the later commands of the other two. It refuses
    * if one of those does not answer or may have newer data, unless you list that one as `lost`.
-   * If it raises the version, a second object must run the new class.
+   * If it raises the version, a second object must run the new class. This is also how you accept
+   * a state that the replicas refuse to answer from.
    *
    * For a Go machine, it also refuses if the deployed code changes the stored snapshot, unless you
    * set `acceptNewFormat`. Whatever that code drops is then lost, so first import
@@ -213,7 +214,7 @@ export class GroupError extends Error {
   constructor(code: GroupError["code"], message: string);
   /**
    * - "outdated": deploy the newer class or package, or correct the unknown command.
-   * - "state": fix `save` or `restore`, or resolve the difference between the replicas' states.
+   * - "state": roll back, fix `save` or `restore`, or resolve the difference between states.
    * - "setup": add the binding, method or version that the message names.
    * - "destroyed": call `destroy` again, to finish it.
    * - "refused": meet the condition of the operation that the message names.
