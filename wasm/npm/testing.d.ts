@@ -17,6 +17,7 @@ import type { Replicated } from "./synod.js";
  *   as from the commands in it.
  * - No acknowledged command is lost, none is executed twice, and no read is stale.
  * - Callers receive exactly the values that `apply` and `query` returned.
+ * - No replica finds that its state is wrong.
  * - After the faults, `status()` reports no problems, and any two objects can answer.
  * - An idle group without timers lets its objects be evicted.
  *
