@@ -140,7 +140,7 @@ func TestDroppedFileIsDecodedOrRefusedWithItsCause(t *testing.T) {
 	drop := func(name string, e encoding.Encoding, text string) {
 		file, err := e.NewEncoder().Bytes([]byte(text))
 		require.NoError(t, err)
-		p.dropBytes(name, file)
+		p.dropFile(name, "new Uint8Array("+strings.ReplaceAll(fmt.Sprint(file), " ", ",")+")")
 	}
 
 	for value, e := range map[string]encoding.Encoding{
@@ -155,7 +155,7 @@ func TestDroppedFileIsDecodedOrRefusedWithItsCause(t *testing.T) {
 
 	drop("a.jsonl", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), eventOf("red"))
 	p.awaitToast("a.jsonl cannot be opened: it is not a text file, or it is UTF-16 without")
-	p.dropBytes("b.jsonl", []byte(eventOf("caf\xe9")))
+	drop("b.jsonl", encoding.Nop, eventOf("caf\xe9"))
 	p.awaitToast("b.jsonl cannot be opened: it is neither valid UTF-8")
 
 	drop("saved.html", unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
