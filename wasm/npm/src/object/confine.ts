@@ -2,8 +2,9 @@
 // method catches it, because the class would otherwise behave differently without anyone noticing.
 
 import * as workers from "../replicated/base";
-import { bytesOf, encode, isPlainJson, Unstorable } from "../replicated/codec";
+import { bytesOf, isPlainJson, Unstorable } from "../replicated/codec";
 import { type Replacement, withReplaced } from "../replicated/seeded";
+import { Cloner } from "./cloner";
 
 const SENDING =
   "a message would leave before the writes are stored; return what is needed, and let the caller send it";
@@ -25,7 +26,7 @@ export function checkRunning(owner: object): void {
 /** Encodes a value. The path of an unstorable part may quote the state, so it is only logged. */
 export function encodeValue(value: unknown, name: string): string {
   try {
-    return encode(value, name);
+    return new Cloner(name).encode(value);
   } catch (error) {
     if (!(error instanceof Unstorable)) throw error;
     console.warn(`synod: ${error.message}`);

@@ -16,6 +16,8 @@ export type Write = [key: string, text: string | null];
 export interface Alarm {
   at: number;
   retries: number;
+  /** The time for which the alarm was set, if `at` is that of a retry. */
+  setFor?: number;
   /** Why the handler has failed the last time. */
   error?: string;
 }

@@ -18,9 +18,15 @@ export function toKey(value: unknown): string {
   return key;
 }
 
+/** An argument that is undefined is converted, but one that is missing is an error. */
+function checkCount(method: string, args: unknown[], count: number): unknown[] {
+  if (args.length >= count) return args;
+  throw new TypeError(`Failed to execute '${method}': parameter ${args.length + 1} is missing.`);
+}
+
 function toLimit(value: unknown): number {
   if (value === undefined) return Number.POSITIVE_INFINITY;
-  const limit = Math.trunc(Number(value));
+  const limit = Math.trunc(+(value as number)); // unlike Number(), this refuses a BigInt
   if (!Number.isFinite(limit) || limit <= 0) throw new TypeError("List limit must be positive.");
   if (limit >= 2 ** 31) throw new TypeError("List limit is out of range.");
   return limit;
@@ -48,14 +54,15 @@ export function createKv(draft: Draft): object {
 
   function list(options?: ListOptions | null): object {
     checkRunning(draft);
-    if (typeof (options ?? {}) !== "object")
+    if (!["object", "function"].includes(typeof (options ?? {})))
       throw new TypeError("List options must be an object.");
     let [start, end] = toRange(options ?? {});
     let remaining = toLimit(options?.limit);
     const reverse = Boolean(options?.reverse);
-    if (!precedes(start, end)) return [].values();
 
-    const number = ++lists;
+    // An empty range needs no cursor, so it leaves the previous list usable.
+    let done = !precedes(start, end);
+    const number = done ? lists : ++lists;
     const advance = (): [key: string, value: unknown] | null => {
       while (remaining > 0) {
         const key = draft.seek(start, end, reverse);
@@ -71,7 +78,6 @@ export function createKv(draft: Draft): object {
     };
     // As in workerd, the first row is read at once, and each later one when it is needed.
     let row: ReturnType<typeof advance> | undefined = advance();
-    let done = false;
     const next = () => {
       checkRunning(draft);
       if (done) return { done, value: undefined };
@@ -90,15 +96,18 @@ export function createKv(draft: Draft): object {
 
   return {
     list,
-    get(key: unknown): unknown {
+    get(...args: unknown[]): unknown {
+      const [key] = checkCount("get", args, 1);
       const text = read(key);
       return text === null ? undefined : decode(text);
     },
-    put(key: unknown, value: unknown): void {
+    put(...args: unknown[]): void {
+      const [key, value] = checkCount("put", args, 2);
       checkRunning(draft);
       draft.set(toKey(key), encodeValue(value, "stored value"));
     },
-    delete(key: unknown): boolean {
+    delete(...args: unknown[]): boolean {
+      const [key] = checkCount("delete", args, 1);
       const existed = read(key) !== null;
       if (existed) draft.set(toKey(key), null);
       return existed;

@@ -73,7 +73,7 @@ export class Runner {
     const { draft } = this;
     const { alarm } = draft;
     if (!alarm || alarm.at > Date.now()) return undefined;
-    const { at: scheduledTime, retries: retryCount } = alarm;
+    const { setFor: scheduledTime = alarm.at, retries: retryCount } = alarm;
     const { writes, outcome, thrown } = this.run(() => {
       // As in a plain object, a constructor that sets the alarm cancels this run.
       if (draft.alarm !== alarm) return;
@@ -84,7 +84,7 @@ export class Runner {
     if (thrown) {
       const error = messageOf(outcome).slice(0, MAX_ERROR_CHARACTERS);
       const delayMs = Math.min(FIRST_RETRY_MS * 2 ** retryCount, MAX_RETRY_MS);
-      const retry = { at: Date.now() + delayMs, retries: retryCount + 1 };
+      const retry = { at: Date.now() + delayMs, retries: retryCount + 1, setFor: scheduledTime };
       // An alarm that the handler has set takes the place of the retry.
       draft.alarm = { ...(draft.alarm && draft.alarm !== alarm ? draft.alarm : retry), error };
       console.error(`synod: the alarm of ${this.program.Class.name} has failed:`, thrown.error);

@@ -3,13 +3,23 @@
 import type * as api from "@synodlab/synod";
 import { checkOptions } from "../argument";
 import { connect, KEY, OPTIONS } from "../replicated/client";
+import { MAX_ENTRY_BYTES } from "../replicated/entry";
 import { UnavailableError } from "../replicated/errors";
 import { resultOf } from "../replicated/outcome";
 import { isTicket } from "./answers";
+import { Cloner } from "./cloner";
 import type { Call } from "./pipeline";
 
 /** `await` and JSON.stringify look for these, and must not cause a call. */
 const NO_METHODS = ["then", "toJSON"];
+
+/** A plain object's stub runs a getter if the caller awaits it. That must not yield a function. */
+function toMethod(name: string, call: (...args: unknown[]) => unknown): object {
+  const then = () => {
+    throw new TypeError(`a stub cannot read the property ${name}; call a method that returns it`);
+  };
+  return Object.assign(call, { then });
+}
 
 export const stub: typeof api.stub = (namespace, name, options = {}) => {
   checkOptions(options, { ...OPTIONS, key: KEY });
@@ -20,7 +30,8 @@ export const stub: typeof api.stub = (namespace, name, options = {}) => {
     const caller = newCaller();
     const deadline = Date.now() + caller.timeoutMs;
     do {
-      const outcome = await caller.submit(command, { key, call: true });
+      const encoder = new Cloner("command", MAX_ENTRY_BYTES / 2);
+      const outcome = await caller.submit(command, { key, call: true, encoder });
       if (!isTicket(outcome)) return resultOf(outcome);
     } while (Date.now() < deadline);
     throw new UnavailableError(`group ${name} could not deliver a large result in time`);
@@ -30,6 +41,6 @@ export const stub: typeof api.stub = (namespace, name, options = {}) => {
     get: (target, method) =>
       typeof method === "symbol" || method in target || NO_METHODS.includes(method)
         ? target[method]
-        : (...args: unknown[]) => call([method, args]),
+        : toMethod(method, (...args) => call([method, args])),
   });
 };

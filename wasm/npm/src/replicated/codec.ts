@@ -8,6 +8,7 @@
 //   Date                     milliseconds since 1970
 //   Map, Set                 [key, value] pairs, or members
 //   ArrayBuffer, its views   the bytes in base64; the tag is the name of the class
+//   View                     [class, buffer, offset, length]; see ../object/cloner.ts
 //   Object                   [key, value] pairs of an object that has the key "$"
 //   Dictionary               the same for an object without a prototype
 //   Array                    [length, pairs] of an array with holes or named properties
@@ -18,7 +19,9 @@ import { fromBase64, toBase64 } from "./parts";
 /** A fixed limit, because the size of the stack may differ between replicas. */
 const MAX_DEPTH = 256;
 
-const VIEWS = new Map<string, new (buffer: ArrayBuffer) => ArrayBufferView>(
+type ViewClass = new (buffer: ArrayBuffer, offset?: number, length?: number) => ArrayBufferView;
+
+export const VIEWS = new Map<string, ViewClass>(
   Object.entries({
     ...{ Uint8Array, Uint8ClampedArray, Uint16Array, Uint32Array, BigUint64Array, DataView },
     ...{ Int8Array, Int16Array, Int32Array, BigInt64Array, Float32Array, Float64Array },
@@ -67,7 +70,7 @@ export function isPlainJson(value: unknown, { dates = false } = {}): boolean {
   return isPlain(value);
 }
 
-function tagged(tag: string, content: string | number): string {
+export function tagged(tag: string, content: string | number): string {
   return `{"$":"${tag}","v":${content}}`;
 }
 
@@ -133,7 +136,7 @@ export class Encoder {
     return text;
   }
 
-  private object(value: object): string {
+  protected object(value: object): string {
     const prototype = Object.getPrototypeOf(value);
     if (!prototype) return tagged("Dictionary", this.pairs(Object.entries(value)));
     const kind = kindOf(value);
@@ -183,7 +186,7 @@ export class Encoder {
     this.notJson ??= `${formatPath(this.path)} is ${what}, which JSON does not preserve`;
   }
 
-  private refusal(what: string): TypeError {
+  protected refusal(what: string): TypeError {
     return new Unstorable(this.path, what);
   }
 }
@@ -218,9 +221,10 @@ class Decoder {
     if (tag === "Dictionary") return this.fill(Object.create(null), content);
     if (tag === "Array") return this.fill(new Array(content[0]), content[1]);
     if (tag === "ArrayBuffer") return fromBase64(content).buffer;
-    const View = VIEWS.get(tag);
+    const View = VIEWS.get(tag === "View" ? content[0] : tag);
     if (!View) throw new TypeError(`the encoded value has the unknown tag ${tag}`);
-    return new View(fromBase64(content).buffer);
+    if (tag !== "View") return new View(fromBase64(content).buffer);
+    return new View(this.decode(content[1]) as ArrayBuffer, content[2], content[3]);
   }
 
   /** Defines the properties, because assigning to "__proto__" would change the prototype. */

@@ -17,8 +17,8 @@ export interface Parcel {
   lost?: string | undefined;
 }
 
-export function wrap(value: unknown, name: string): Parcel {
-  const [parcel, encoder] = [{} as Parcel, new Encoder(name)];
+export function wrap(value: unknown, name: string, encoder = new Encoder(name)): Parcel {
+  const parcel: Parcel = {};
   try {
     parcel.exact = encoder.encode(value);
     parcel.problem = encoder.notJson;
@@ -102,12 +102,14 @@ export function messageOf(outcome: Outcome): string {
   return (JSON.parse(outcome) as JsonOutcome).error!;
 }
 
+const ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError];
+
 /** Returns the result in an outcome, or throws its error. */
 export function resultOf(outcome: Outcome): unknown {
   if (outcome.startsWith(EXACT)) return decode(outcome.slice(EXACT.length));
   const { result, error, name = "Error", fields = [] }: JsonOutcome = JSON.parse(outcome);
   if (error === undefined) return result;
-  const Class = [TypeError, RangeError, SyntaxError].find((c) => c.name === name) ?? Error;
+  const Class = ERRORS.find((c) => c.name === name) ?? Error;
   const values = Object.fromEntries(fields.map(([key, value]) => [key, decode(value)]));
   const thrown = Object.defineProperties(
     new Class(error),

@@ -100,6 +100,12 @@ scenario("the class sees the group's name, variables and copies", SCRIPTED, asyn
   assert.deepEqual(await client<Scripted>(p).run(), ["g", 4, { list: [1] }]);
 });
 
+scenario("an argument that is a view of a large buffer names the remedy", STORE, async (_, p) => {
+  const part = new Uint8Array(1 << 20).subarray(8, 16);
+  await assert.rejects(client(p).put("k", part), /call slice\(\) on it/);
+  await client(p).put("k", part.slice());
+});
+
 const circular: Record<string, unknown> = {};
 circular.secret = circular;
 const REFUSED: [RegExp, typeof body][] = [
@@ -175,6 +181,7 @@ scenario(
     assert.equal(await store.destroy(), "my own");
     for (const name of ["status", "alarm", "kv", "missing"])
       await assert.rejects(store[name](), new RegExp(`Operator has no method ${name}`));
+    await assert.rejects(async () => await store.kv, /cannot read the property kv/);
     assert.equal(await Promise.resolve(store), store);
     assert.equal(JSON.stringify(store), "{}");
   },
