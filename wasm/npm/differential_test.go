@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// seedsPerWorker is the number of random classes that one workerd process runs at the same time.
+const seedsPerWorker = 10
+
+// comparison mirrors the interface Report in tests/differential/worker.ts.
+type comparison struct {
+	Compared, Refused, Rings int
+	Difference               string
+}
+
+func TestRandomClassesBehaveAlikePlainAndReplicated(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	bundleScript(t, dir, "differential/generate", packageName)
+	bundleScript(t, dir, "differential/worker", packageName+"/replicated")
+	seeds := seedsPerWorker
+	if soak {
+		seeds = 300
+	}
+
+	var total comparison
+	for first := 0; first < seeds && !t.Failed(); first += seedsPerWorker {
+		for _, c := range compareClasses(t, dir, first) {
+			total.Compared += c.Compared
+			total.Refused += c.Refused
+			total.Rings += c.Rings
+		}
+	}
+
+	t.Logf("%d calls were compared, and %d were refused", total.Compared, total.Refused)
+	require.Greater(t, total.Compared, 45*seeds, "too few of each seed's 60 calls were compared")
+	require.Greater(t, total.Refused, seeds)
+	require.Greater(t, total.Rings, seeds)
+}
+
+// compareClasses runs the seeds from first on. It then deploys other classes, which find the keys
+// that the first ones have stored.
+func compareClasses(t *testing.T, dir string, first int) (all []comparison) {
+	generate := func(release int) string {
+		write(t, dir, "main.js", run(t, dir, "node", "generate.js", fmt.Sprint(first),
+			fmt.Sprint(seedsPerWorker), fmt.Sprint(release)))
+		return filepath.Join(dir, "main.js")
+	}
+	d := newDurableHost(t, generate(0), "OBJECTS")
+	defer d.kill()
+	all = compareSeeds(d, first)
+	if t.Failed() {
+		return all
+	}
+
+	d.kill()
+	d.deploy(generate(1))
+	return append(all, compareSeeds(d, first)...)
+}
+
+func compareSeeds(d *durableHost, first int) []comparison {
+	results := make([]comparison, seedsPerWorker)
+	var seeds sync.WaitGroup
+	for i := range results {
+		seeds.Go(func() {
+			var err error
+			results[i], err = call[comparison](d, fmt.Sprint("/", first+i), "")
+			assert.NoError(d.t, err)
+			if difference := results[i].Difference; difference != "" {
+				d.t.Errorf("seed %d: %s", first+i, difference)
+			}
+		})
+	}
+	seeds.Wait()
+
+	require.Zero(d.t, mustCall[int](d, "/delivered"), "a replicated class has sent a message")
+	sent, err := call[int](d, "/send", "")
+	require.NoError(d.t, err)
+	require.Equal(d.t, sent, mustCall[int](d, "/delivered"), "a plain object's messages must count")
+	return results
+}
