@@ -38,8 +38,11 @@ type paxosRoundRunner interface {
 
 // tryToLeadOnDemand starts a round at the scenario's request.
 func (d *singleDecreeNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
-	if !d.roundRunner.canPropose() {
+	if d.runConfig.Roles[d.self]&sim.Proposer == 0 {
 		return "the node is not a proposer"
+	}
+	if !d.roundRunner.canPropose() {
+		return "the node has lost its disk, so it may never propose again: it could reuse a ballot"
 	}
 	if in.N != sim.NoNumber {
 		if in.N >= 0 && in.N <= maxBallotNumber && d.roundRunner.hasUsedBallotAtLeast(in.N) {

@@ -47,15 +47,33 @@ func (r *Run) noMatchingMessageHint(m *messageMatcher, v syntax.Verb) string {
 	}
 
 	for _, wide := range [...]messageMatcher{between, near, any} {
-		if texts := r.listMessagesInFlight(&wide, want); texts != "" {
-			return what + ": " + texts
+		if texts := r.listMessagesInFlight(&wide, want, m); texts != "" {
+			return what + ": " + texts + soughtFieldsText(m)
 		}
 	}
 	return "nothing is " + what
 }
 
-// listMessagesInFlight lists the matching messages in flight, oldest first.
-func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) bool) string {
+// soughtFieldsText names the values that a selector asks for, if there are any.
+func soughtFieldsText(m *messageMatcher) string {
+	var fields []string
+	for _, f := range m.fields {
+		if f.Name != "" {
+			fields = append(fields, f.Name+"="+f.Value)
+		} else if f.Value != "_" {
+			fields = append(fields, f.Value)
+		}
+	}
+	if len(fields) == 0 {
+		return ""
+	}
+	return "; the step asks for " + strings.Join(fields, " and ")
+}
+
+// listMessagesInFlight lists the messages in flight that match m, oldest first. sought is the
+// selector of the step that has failed.
+func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) bool,
+	sought *messageMatcher) string {
 	var texts []string
 	more := 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
@@ -66,7 +84,7 @@ func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) boo
 		case len(texts) == maxMessagesPerHint:
 			more++
 		default:
-			texts = append(texts, r.messageText(&x))
+			texts = append(texts, r.messageText(&f.Message, sought))
 		}
 		return true
 	})
@@ -76,10 +94,67 @@ func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) boo
 	return strings.Join(texts, ", ")
 }
 
-// messageText formats a message the way a step would select it.
-func (r *Run) messageText(m *messageFields) string {
-	kind := r.messageKind(m.kind).Name
-	return kind + " " + r.cluster.Nodes[m.from] + " -> " + r.cluster.Nodes[m.to]
+// messageText formats a message the way a step would select it. It includes the fields or the
+// ordinal number if those are what sets it apart from the sought message.
+func (r *Run) messageText(message *sim.Message, sought *messageMatcher) string {
+	m := fieldsOfMessage(message)
+	text := r.messageKind(m.kind).Name
+	if len(sought.fields) > 0 && sought.kinds>>m.kind&1 == 1 {
+		if fields := r.messageFieldsText(&m); fields != "" {
+			text += "(" + fields + ")"
+		}
+	}
+	if sought.ordinal > 0 && r.matchesMessage(sought, &m) {
+		text += " #" + strconv.Itoa(r.ordinalOf(message.ID, sought))
+	}
+	return text + " " + r.cluster.Nodes[m.from] + " -> " + r.cluster.Nodes[m.to]
+}
+
+// messageFieldsText lists the fields of a message that have a value, such as n=2,v=red.
+func (r *Run) messageFieldsText(m *messageFields) string {
+	var fields []string
+	for _, name := range r.messageKind(m.kind).Fields {
+		if value := r.messageFieldText(name, m); value != "" {
+			fields = append(fields, name+"="+value)
+		}
+	}
+	return strings.Join(fields, ",")
+}
+
+// messageFieldText returns the value of the named field of m, or "" if it has none.
+func (r *Run) messageFieldText(name string, m *messageFields) string {
+	number := func(n int64) string {
+		if n == sim.NoNumber {
+			return ""
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	switch name {
+	case "n":
+		return number(m.ballot)
+	case "n_a":
+		return number(m.acceptedBallot)
+	case "seq":
+		return number(m.slot)
+	case "max":
+		return number(m.maxBallot)
+	case "v":
+		return r.Log.Names.Text(m.value)
+	case "v_a":
+		return r.Log.Names.Text(m.acceptedValue)
+	}
+	return r.Log.StateText(m.history)
+}
+
+// ordinalOf returns the n for which the selector s with #n selects the message with the given ID.
+func (r *Run) ordinalOf(id uint32, s *messageMatcher) (n int) {
+	r.evalCost += costPerPolledStatement * len(r.Log.Records)
+	for i := range r.Log.Records {
+		if rec := &r.Log.Records[i]; rec.Message <= id && r.isMatchingEvent(s, trace.Send, rec) {
+			n++
+		}
+	}
+	return n
 }
 
 // warnIfWildcardAmbiguous warns if a step with `*` affects only one of several matching messages,

@@ -39,6 +39,10 @@ func TestUnmatchedMessageErrorListsMessagesInFlight(t *testing.T) {
 		"deliver accept P1 -> A1": "in flight: prepare P1 -> A1",
 		"deliver promise A1 -> P1": "in flight: prepare P1 -> A1, prepare P1 -> A2, " +
 			"prepare P1 -> A3",
+		"deliver prepare(2) P1 -> A1": "in flight: prepare(n=1) P1 -> A1; the step asks for 2",
+		"deliver prepare #2 P1 -> A1": "in flight: prepare #1 P1 -> A1",
+		"deliver all prepare\ndeliver all promise\ndeliver accept(v=blue) P1 -> A2": "in flight: " +
+			"accept(n=1,v=red) P1 -> A2; the step asks for v=blue",
 		"release prepare P1 -> A2":                        "nothing is held",
 		"lose all prepare\ndeliver promise":               "nothing is in flight",
 		"hold prepare P1 -> A3\nrelease prepare A1 -> P1": "held: prepare P1 -> A3",

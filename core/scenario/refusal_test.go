@@ -43,6 +43,8 @@ func TestImpossibleStepIsRefusedWithItsPosition(t *testing.T) {
 			"`prepare` has no field `n_a`"},
 		"no field at all": {paxosHeader + "lose prepare(nn=3)",
 			"test:5:6: `paxos` has no message field `nn`; expected one of"},
+		"wiped proposer": {paxosHeader + "wipe P1\nrestart P1\nP1 proposes v",
+			"P1: the node has lost its disk, so it may never propose again"},
 		"no proposer": {paxosHeader + "A1 proposes v", "A1: the node is not a proposer"},
 		"gone for good": {oneServer + "C1 sends m1\nrun\n" +
 			"lose request #1", "no such message is in flight"},

@@ -18,7 +18,8 @@ type nameRef struct {
 type nameCategory uint8
 
 const (
-	refToNode nameCategory = iota
+	refToNode       nameCategory = iota
+	refToNodeOrTime              // a number after `timeout`, which is a time without a unit unless it is a node
 	refToMessageKind
 	refToMessageField
 	refToTimer

@@ -320,16 +320,34 @@ func (p *lineParser) parseDurableFieldNames(until ...string) []string {
 	return fields
 }
 
+// The parts of the error for a line such as `timeout 30`.
+const (
+	timeWithoutUnit = "the time has no unit"
+	timeoutExample  = "a time like `30ms`, or the name of a node whose timer fires"
+)
+
 func (p *lineParser) parseFireTimer() Action {
 	if _, isTime := parseTimeRange(p.peekWord()); isTime {
 		p.fail("the setup line `timeout TIME` cannot have a prefix", "the name of a node")
 	}
+	word := p.peekWord()
+	isNumeric := word != "" && strings.Trim(word, "0123456789.") == ""
+	if nodes, ok := expandRange(word); isNumeric && (!ok || len(nodes) > MaxNodes) {
+		p.fail(timeWithoutUnit, timeoutExample)
+	}
+
 	a := &Fire{}
-	if isValidName(p.peekWord()) {
+	firstRef := len(p.nameRefs)
+	if isValidName(word) {
 		a.Nodes = []string{p.parseNode()}
 	} else {
 		a.Nodes = p.requireNodes()
 	}
+	// Nodes may have numbers as names, so only the role lines can tell what a number means here.
+	for i := firstRef; isNumeric && i < len(p.nameRefs); i++ {
+		p.nameRefs[i].category = refToNodeOrTime
+	}
+
 	if !p.atEnd() && isValidName(p.peekWord()) {
 		a.Timer = p.next("")
 		p.addNameRef(refToTimer, a.Timer)

@@ -50,6 +50,11 @@ func (b *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 	case refToNode:
 		b.validateNode(u)
 		return
+	case refToNodeOrTime:
+		if !b.headerInvalid && !b.header.Has(u.text) {
+			b.addError(&Error{Pos: u.pos, Problem: timeWithoutUnit, Wanted: timeoutExample})
+		}
+		return
 	case refToCase:
 		b.validateCaseBlockRef(u)
 		return
