@@ -11,8 +11,9 @@ export interface TraceEvent {
   at: number;
   node: string;
   kind: string;
-  /** The ID and the recipient of a message. */
+  /** The ID, the sender and the recipient of a message. */
   id?: number;
+  from?: string;
   to?: string;
   note?: string;
 }

@@ -53,8 +53,35 @@ function unconfirmed(events: TraceEvent[], node: string, before: number): TraceE
   });
 }
 
+/**
+ * Returns the time just after a silent replica's last sign of life. The others may have replaced it
+ * long before the trace was taken, and its crash must come before its effects.
+ */
+function silentSince(events: TraceEvent[], node: string): number {
+  const heard = events.filter(({ kind, from }) => kind === "deliver" && from === node);
+  if (!heard.length) return Math.min(...events.map(({ at }) => at));
+  return Math.max(...heard.map(({ at }) => at)) + 1;
+}
+
+/**
+ * Returns the index, in the order of time, of the event at which the link opens. That is the end of
+ * the latest election that interrupted the group's work, or else the last event.
+ */
+function opening(events: TraceEvent[]): number {
+  const timesOf = (kind: string) => events.filter((e) => e.kind === kind).map(({ at }) => at);
+  const elected = Math.max(...timesOf("lead"));
+  const followsWork = timesOf("accept").some((at) => at < elected);
+  return (followsWork ? events.filter(({ at }) => at <= elected) : events).length - 1;
+}
+
 /** Returns the events that say what the trace lacks about a replica. */
-function explain(node: string, at: number, omitted: number, error?: Error): TraceEvent[] {
+function explain(
+  recorded: TraceEvent[],
+  node: string,
+  at: number,
+  omitted: number,
+  error?: Error,
+): TraceEvent[] {
   const note = (text: string) => ({ at, node, kind: "note", note: text });
   if (!error) {
     const messages = omitted === 1 ? "1 message, which is" : `${omitted} messages, which are`;
@@ -62,7 +89,8 @@ function explain(node: string, at: number, omitted: number, error?: Error): Trac
   }
   const effect = "so its events and the messages to it are missing";
   if (isRefusal(error.cause ?? error)) return [note(`refused to send its trace, ${effect}`)];
-  return [{ at, node, kind: "crash", note: VANISHES }, note(`did not answer, ${effect}`)];
+  const crash = { at: silentSince(recorded, node), node, kind: "crash", note: VANISHES };
+  return [crash, note(`did not answer, ${effect}`)];
 }
 
 export async function trace(caller: Caller): Promise<string> {
@@ -78,14 +106,14 @@ export async function trace(caller: Caller): Promise<string> {
     throw error ?? new GroupError("refused", `group ${caller.name} has recorded no events yet`);
   }
 
-  // The notes come last, where a link opens, even if a replica's clock is ahead of the caller's.
+  // The notes come last, even if a replica's clock is ahead of the caller's.
   const end = Math.max(Date.now() * 1000, ...recorded.map(({ at }) => at + 1));
   const omitted = answers.map(({ error }, node) =>
     unconfirmed(recorded, `R${node}`, error ? end : recent),
   );
   const notes = answers.map(({ error }, node) =>
     // A note about a failure follows the other notes.
-    explain(`R${node}`, error ? end + 1 : end, omitted[node]!.length, error),
+    explain(recorded, `R${node}`, error ? end + 1 : end, omitted[node]!.length, error),
   );
 
   const hidden = new Set(omitted.flat());
@@ -95,5 +123,5 @@ export async function trace(caller: Caller): Promise<string> {
       .filter((event) => event.node === `R${node}`)
       .map((fields, event) => JSON.stringify({ event, ...fields })),
   );
-  return encodeTrace(`${lines.join("\n")}\n`, lines.length - 1);
+  return encodeTrace(`${lines.join("\n")}\n`, opening(events));
 }

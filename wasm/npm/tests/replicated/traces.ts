@@ -52,6 +52,24 @@ for (const lost of NODES) {
     assert.ok(events.some(({ kind }) => kind === "send"));
   });
 
+  scenario(`a trace shows the loss of replica ${lost} before its effects`, V1, async (rig, p) => {
+    await cutOff(rig, lost);
+    await p.sleep(1000);
+    await rig.group.propose(add("c"));
+    const link = rig.group.trace();
+    const events = (await eventsOf(link)).sort((a, b) => a.at - b.at);
+    const crash = events.find(({ kind }) => kind === "crash")!;
+    const latest = events.findLast(({ kind }) => kind === "chosen")!;
+    assert.ok(crash.at < latest.at - 900_000);
+
+    // Replica 0 leads at first, so only its loss causes an election.
+    const { at: opening = -1 } = await open(await link);
+    if (lost !== 0) return assert.equal(opening, events.length - 1);
+    const elected = events.findLast(({ kind }) => kind === "lead")!;
+    assert.ok(crash.at < elected.at);
+    assert.equal(events[opening]!.at, elected.at);
+  });
+
   scenario(`no old message is in flight after replica ${lost} returns`, V1, async (rig, p) => {
     await cutOff(rig, lost);
     rig.object(lost).evict();
