@@ -128,9 +128,9 @@
 // A transition is the delivery of a message or the completion of a node's pending writes. If the
 // bounds allow it, a transition may also be a proposer starting a round, a timer firing, a node
 // suspecting another, a server starting an election, a crash (in which any prefix of the pending
-// writes may survive), or a restart. A crash with an immediate restart is a single transition.
-// Nothing else happens, and no time passes. A process that compares its clock with a deadline, as
-// the production replica does, therefore finds nothing due when its timer fires.
+// writes may survive), or a restart, perhaps with a wiped disk. A crash with an immediate restart is
+// a single transition. Nothing else happens, and no time passes. A process that compares its clock
+// with a deadline, as the production replica does, therefore finds nothing due when its timer fires.
 //
 // A complete search has covered every behavior that the bounds allow only if it uses [Actors] with
 // Scene.FreeBallots and Scene.Whole. Otherwise it restricts which proposer uses which number, and

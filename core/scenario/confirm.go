@@ -64,6 +64,7 @@ func (s *Search) beginConfirmation() {
 	s.confirmation = &Search{
 		Explore:            s.Explore,
 		Named:              s.Named,
+		slowedDisks:        s.slowedDisks,
 		run:                s.run,
 		replaySetupSteps:   s.replaySetupSteps,
 		modelConfig:        &scene,

@@ -25,6 +25,15 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.String("words", h.Words)
 	w.Int("openAt", int64(r.firstDisplayedEvent()))
 
+	if m := r.Protocol.Mistake(&r.cluster, r.protocolOptions); m != nil {
+		w.Open("mistake", '{')
+		w.String("option", m.Option)
+		w.String("scenario", m.Scenario)
+		w.String("case", m.Case)
+		w.String("needs", m.Needs)
+		w.Close('}')
+	}
+
 	w.Open("withheld", '[')
 	for _, event := range r.staleNoteEvents() {
 		w.Int("", int64(event))

@@ -93,6 +93,7 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 	}
 
 	w.Bool("safe", s.provedSafe(nil))
+	w.String("unknown", s.Unknown())
 	w.Bool("over", s.Over)
 	w.Bool("complete", s.Complete())
 	w.Bool("stopped", s.Full == stopReasonUser || s.skippedAnalysis != "")

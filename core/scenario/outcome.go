@@ -7,7 +7,7 @@ import (
 )
 
 // Outcome is the result of one expectation in one run. An Outcome whose Expect has no Claim
-// represents a step that never ran, and counts as unmet.
+// represents a step that never ran, or a search whose answer is unknown, and counts as unmet.
 type Outcome struct {
 	Expect *Expect
 	Judged bool

@@ -171,6 +171,9 @@ func (s *Search) evalReachable(c *syntax.Reachable) (met bool, detail string) {
 	if !s.isConclusive() {
 		return false, "unknown: " + s.summaryText() + "; " + s.sizeText()
 	}
+	if choosesTwoValues(c) && s.Unknown() != "" {
+		return false, s.unknownText() + "; " + s.sizeText()
+	}
 	return c.Not, "no, within " + s.Bounds() + s.stoppedBeforeCheckingText() + ": " + s.sizeText()
 }
 

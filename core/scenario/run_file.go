@@ -305,6 +305,9 @@ func (br *caseBlockResults) addRun(r *Run, v *RunVerdict) {
 			found := check.Result{Name: s.Breaks[0].Check, Status: check.Breaks, Detail: s.Text()}
 			br.addViolation(found, v.Seed)
 		}
+		if unanswered, ok := s.unansweredOutcome(); ok {
+			br.addUnexecutedStep(unanswered, v.Seed)
+		}
 	}
 
 	for _, o := range r.neverRunSteps {

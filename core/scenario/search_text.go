@@ -37,7 +37,7 @@ func (r *Run) evalClaimAboutSearch(x *Expect) (met bool, detail string) {
 // or no violation at all if checks is empty. A named property does not count as safe if no state
 // was relevant to it, and neither does a search that had nothing at all to check.
 func (s *Search) provedSafe(checks []string) bool {
-	if !s.isConclusive() {
+	if !s.isConclusive() || s.Unknown() != "" {
 		return false
 	}
 	if len(checks) == 0 {
@@ -233,6 +233,8 @@ func (s *Search) summaryText() string {
 		return "not complete: there are too many " + s.Full
 	case s.Complete() && !s.isConclusive():
 		return "inconclusive: `" + syntax.UnknownSearchBound(s.Explore) + "` is not a bound of this protocol, so it was searched as two more values (if they are values, list the number first)"
+	case s.Complete() && s.Unknown() != "":
+		return s.unknownText()
 	case s.Complete() && len(s.reachabilityClaims) > 0:
 		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete() && len(s.modelConfig.Goals) == 0:

@@ -114,6 +114,10 @@ func (v *RunVerdict) decidePassed(r *Run) {
 	v.Passed = v.Passed && len(r.neverRunSteps) == 0
 	for _, s := range r.searches {
 		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.expectationOutcomes()) > 0)
+		if unanswered, ok := s.unansweredOutcome(); ok {
+			v.Expectations = append(v.Expectations, unanswered)
+			v.Passed = false
+		}
 	}
 	// A violation fails the run unless the scenario expects a violation.
 	broken := slices.ContainsFunc(v.Checks,

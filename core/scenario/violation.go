@@ -112,6 +112,9 @@ func (s *Search) scenarioFromPath(way []string) string {
 	if len(steps) > 0 && s.startsWithRunInProgress() {
 		lines = append(lines, "rest")
 	}
+	if len(s.slowedDisks) > 0 {
+		lines = append(lines, s.slowDisksLine())
+	}
 	return strings.Join(append(lines, way...), "\n") + "\n"
 }
 

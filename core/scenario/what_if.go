@@ -191,7 +191,11 @@ func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 	add(held, "releasing held messages")
 	add(len(r.searches) > 0, "the scenario's own searches")
 
-	return list + ", disk faults, and whether the protocol makes progress"
+	diskFaults := ", disk faults"
+	if x.allowsRestarts && r.wipedNodesVote() {
+		diskFaults += " other than a wipe"
+	}
+	return list + diskFaults + ", and whether the protocol makes progress"
 }
 
 // unusedBallots runs a scenario and returns up to n unused ballot numbers that its proposers can

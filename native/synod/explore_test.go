@@ -124,7 +124,7 @@ func TestModelCheckerCanStartMidwayThroughAScenario(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "explore", "--from", "11", "M-20")
 	require.Equal(t, cli.ExitUnmet, code, log)
-	require.Contains(t, out, "safe within messages once")
+	require.Contains(t, out, "no violation lies within messages once")
 	require.Contains(t, out, "S2 suspects S1")
 	require.NotContains(t, out, "timeouts 2", "the first violation ends it")
 	_, log, code = run(t, "explore", "--from", "20", "M-20")

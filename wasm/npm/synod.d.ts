@@ -255,8 +255,13 @@ export interface Exploration {
    * runs that could matter.
    */
   confirmation?: { states: number; generated: number; depth: number };
-  /** True if the search is complete, had some property to check, and found no violation. */
+  /**
+   * True if the search is complete, had some property to check, and found no violation. It is false
+   * if the answer is `unknown`.
+   */
   safe: boolean;
+  /** Names the option that breaks a rule, if the search has ended without a violation, or is "". */
+  unknown: string;
   over: boolean;
   /** True if the search visited every state within the bounds of the `explore` line. */
   complete: boolean;

@@ -56,6 +56,10 @@ The search is exhaustive and exact within the bounds of its explore line, and pr
 beyond them. A violation is printed as the shortest scenario that the search has for it. Ctrl-C
 ends a search and prints the results so far.
 
+Broken rules. A protocol with an option that breaks a rule is never called safe. If the search
+finds no violation, the result is "unknown", which fails. If a node may restart, answers=early
+makes writes take time, and wiped=votes lets a restart wipe an acceptor's disk.
+
 Quick and full search. Each search first takes shortcuts: it deals the proposal numbers to the
 proposers in turn, limits their reuse, and may deliver no votes. If it finds nothing, and the
 shortcuts are not known to be sound for the scenario, a full search without them follows, also
@@ -99,16 +103,17 @@ Searching from an event. --from asks whether anything can go wrong after an even
 ignores the explore lines. Events are numbered as in 'at event', and -1 is the beginning. The
 command runs up to four searches, prints what each allows and leaves out, and stops at the first
 violation. The last line is the answer: "Yes" if a search or the run itself breaks a property,
-"Unknown" if a search did not finish, and otherwise "Not within these limits". Only this last
-answer has exit code 0. With --json, each search prints one object, and the answer goes to
-standard error.
+"Unknown" if a search did not finish or an option breaks a rule, and otherwise "Not within these
+limits". Only this last answer has exit code 0. With --json, each search prints one object, and
+the answer goes to standard error.
 
 JSON. With --json, each run has explorations[], with these fields: line, text, states, generated,
 depth, ends (states in which nothing more can happen), stuck (states from which nothing can be
 decided any more; valid if settled), shortest, complete, safe (complete, with something to check
-and no violation), confirmation (the size of the full search, if one ran), settled, bounded (the
-limit that ended the search), symmetry (the interchangeable names; empty without --symmetry),
-violation, detail, judged and counterexample.
+and no violation, and not unknown), unknown (the broken rule that leaves the answer open),
+confirmation (the size of the full search, if one ran), settled, bounded (the limit that ended the
+search), symmetry (the interchangeable names; empty without --symmetry), violation, detail, judged
+and counterexample.
 
 Each exploration also has violations[], with check, shortest, states (visited by then) and
 counterexample; and reached[], with text, shortest, states and way for each expectation of a

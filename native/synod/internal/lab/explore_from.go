@@ -37,6 +37,7 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 	}
 
 	finished := 0
+	unknown := ""
 	for effort := 0; effort < scenario.Efforts && ctx.Err() == nil; effort++ {
 		text, words, err := r.Question(f.startEventIndex, effort)
 		// Question builds the search. It fails if the step in progress at f.startEventIndex itself
@@ -69,11 +70,15 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 		if s.Complete() {
 			finished++
 		}
+		unknown = s.Unknown()
 	}
 
 	switch {
 	case yes != "":
 		fmt.Fprintln(prose, yes)
+	case unknown != "":
+		fmt.Fprintf(prose, "Unknown: %s. Of %d searches, %d finished, and none found a violation.\n",
+			unknown, scenario.Efforts, finished)
 	case finished < scenario.Efforts:
 		fmt.Fprintf(prose, "Unknown: only %d of %d searches finished. "+
 			"--states and --bytes set their limits.\n", finished, scenario.Efforts)
