@@ -52,6 +52,8 @@ export interface Describe {
   seed: number;
   words: string;
   openAt: number;
+  /** The option that makes the protocol unsafe, if there is one. */
+  mistake?: Mistake;
   /** The events of the notes that were written for a different run, and must not be shown. */
   withheld?: number[];
   /** `leads` is true if one of the node's roles allows it to become leader. */
@@ -128,8 +130,10 @@ export interface Exploration {
    * out runs that could matter. The counts above belong to the quick search.
    */
   confirmation?: { states: number; generated: number; depth: number };
-  /** Whether the search is complete, had something to check, and found no violation. */
+  /** Whether the search is complete, had something to check, and found the protocol safe. */
   safe: boolean;
+  /** Names the broken rule that leaves the answer open although no violation was found, or is "". */
+  unknown: string;
   over: boolean;
   complete: boolean;
   /** Whether the user stopped the search. */
@@ -304,3 +308,14 @@ export type Stream =
   | { stream: "ended"; run: number; describe: Describe; verdict: Verdict }
   | { stream: "failed"; run: number; errors: Fault[] }
   | { stream: "broken"; run: number; problem: string };
+
+/** An option that breaks a rule, and the library's scenario in which it goes wrong. */
+export interface Mistake {
+  /** The option with its value, such as adopt=lowest. */
+  option: string;
+  scenario: string;
+  /** The name of that scenario's `case` section, or "" for the first. */
+  case: string;
+  /** What it takes to go wrong, or "" if nothing special. */
+  needs: string;
+}

@@ -26,6 +26,8 @@ export interface Settings {
   protocol: string;
   /** The options that the text sets. */
   options: Options;
+  /** The number of nodes that can propose. */
+  proposers: number;
   /** Set only for single-value Paxos, and only if the sizes do not depend on a variable. */
   sizes: Sizes | undefined;
 }
@@ -49,7 +51,8 @@ export function readSettings(shown: Shown): Settings {
     names.length > 0 &&
     !names.join().includes("$") &&
     Number.isInteger(sizes.promises + sizes.votes);
-  return { protocol, options, sizes: known ? sizes : undefined };
+  const proposers = new Set(PROPOSING.flatMap((role) => declared(lines, shown.case, role))).size;
+  return { protocol, options, proposers, sizes: known ? sizes : undefined };
 }
 
 /** Returns the quorums that the options of single-value Paxos select. */
@@ -102,6 +105,8 @@ export function quorumOptions({ acceptors, promises, votes }: Sizes): Options {
 
 /** The roles whose nodes vote. */
 const VOTERS = ["acceptor", "server"];
+/** The roles whose nodes propose. */
+const PROPOSING = ["proposer", "server"];
 
 /**
  * Adds an acceptor, or removes the last one and returns its name too. Majorities stay majorities,
@@ -190,33 +195,41 @@ export function withoutDescription(text: string, original: string): string {
     .replace(/^title .*/m, "title The same steps, with other settings");
 }
 
+export const MAX_PROPOSERS = 3;
 /** With more acceptors than this, the search must be narrowed to stay quick in a tab. */
 const FEW_ACCEPTORS = 4;
 /** The options that have no effect without a crash. */
-const ABOUT_CRASHES = ["disk", "recall", "echo", "answers"];
+const ABOUT_CRASHES = ["disk", "recall", "echo", "answers", "wiped"];
 /**
  * The options that the search leaves out. It numbers the ballots itself, and has no nodes that are
  * only learners.
  */
 const UNSEARCHED = /^(numbers=(plain|karp|modular)|learn=acceptors)$/;
 
+/**
+ * Returns the number of proposers in the search. It needs at least one. Beyond the three that the
+ * form offers, they would only be further names for the owners of its two ballots.
+ */
+export function searchedProposers(proposers: number): number {
+  return Math.min(Math.max(proposers, 1), MAX_PROPOSERS);
+}
+
 /** Returns a scenario that tries every order of events under the given settings of Paxos. */
-export function searchScenario({ protocol, options, sizes }: Settings): string {
+export function searchScenario({ protocol, options, proposers, sizes }: Settings): string {
   const words = Object.entries(options)
     .map((option) => option.join("="))
     .filter((word) => !UNSEARCHED.test(word));
   const many = sizes!.acceptors > FEW_ACCEPTORS;
   const crash = !many || ABOUT_CRASHES.some((o) => o in options);
-  const names = Array.from({ length: sizes!.acceptors }, (_, i) => `A${i + 1}`);
+  const names = (prefix: string, length: number): string =>
+    Array.from({ length }, (_, i) => `${prefix}${i + 1}`).join(" ");
   const lines = [
     "title Can Paxos go wrong with these settings?",
     ["protocol", protocol, ...words].join(" "),
-    "proposers P1 P2",
-    `acceptors ${names.join(" ")}`,
+    `proposers ${names("P", searchedProposers(proposers))}`,
+    `acceptors ${names("A", sizes!.acceptors)}`,
+    `explore numbers 1..2 values red blue${crash ? " crashes 1" : ""}`,
   ];
-  // A reply can overtake a write only if the write takes time.
-  if (options.answers === "early") lines.push("disk sync 1ms");
-  lines.push(`explore numbers 1..2 values red blue${crash ? " crashes 1" : ""}`);
   // Wrong quorums break this property first, and a search for one property is much faster.
   if (many && words.every((word) => word.includes("quorum=")))
     lines.push("expect safe safe-proposal");

@@ -4,7 +4,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import type { Exploration } from "../engine/abi";
 import { describedFailure, fatalEnd, quorumFlaw } from "../model/failure";
-import { type KnownMistake, knownMistake } from "../model/mistakes";
+import { caseOf, type KnownMistake, knownMistake } from "../model/mistakes";
 import { changedRules } from "../model/rule-changes";
 import { textOf } from "../state/catalog";
 import type { Showing } from "../state/counterexamples";
@@ -37,9 +37,17 @@ function showAnswer(app: SettingsApp, x: Exploration, showing: Showing): void {
   void openMistake(app, mistake, { ...showing, start: "failure", answer });
 }
 
+/** Returns the known mistake among the settings on screen, if there is one. */
+export function mistakeOfSettings(app: SettingsApp): KnownMistake | undefined {
+  const { describe, pending } = app.run.state;
+  // Until the next run arrives, the description still belongs to the previous settings.
+  if (pending) return undefined;
+  return knownMistake(app.experiment.current!.settings.options, describe?.mistake);
+}
+
 /** Returns the known mistake that answers a search without a violation, if there is one. */
 export function mistakeToReport(app: SettingsApp, x: Exploration): KnownMistake | undefined {
-  const mistake = knownMistake(app.experiment.current!.settings.options);
+  const mistake = mistakeOfSettings(app);
   // An unfinished search leaves safety open, which matters more than getting stuck.
   return x.complete || !mistake?.stalls ? mistake : undefined;
 }
@@ -47,19 +55,21 @@ export function mistakeToReport(app: SettingsApp, x: Exploration): KnownMistake 
 /** Returns the verdict on a mistake, and its explanation. `x` is the search, if that has ended. */
 export function describeMistake(
   app: SettingsApp,
-  { text, id, needs, stalls }: KnownMistake,
+  { option, scenario, needs, stalls }: KnownMistake,
   x: Exploration | undefined,
 ): string[] {
-  const [name = "", value = ""] = text.split("=");
+  const [name = "", value = ""] = option.split("=");
   const { settings } = app.experiment.current!;
   const rule = changedRules({ ...settings, options: { [name]: value } }).join(" ");
   const search = x?.confirmation && !x.complete ? "A quick search" : "The search";
   const subject = x ? `${search} found no violation, but this change` : "This change";
   const effect = stalls ? "can keep a value from being chosen" : "goes wrong";
+  // The library's run has other settings, so it does not settle the question for these.
+  const answer = x && !x.safe ? "Unknown for these settings. " : "";
   return [
-    stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake.",
+    answer + (stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake."),
     `“${rule}” ${subject} ${effect}${needs ? ` with ${needs}` : ""}. ` +
-      `Scenario ${id} from the library shows how, with its own nodes and settings.`,
+      `Scenario ${scenario} from the library shows how, with its own nodes and settings.`,
   ];
 }
 
@@ -95,12 +105,12 @@ export async function openFound(
 /** Opens the library's run of a known mistake. */
 export async function openMistake(
   app: SettingsApp,
-  { id, case: chosen = 0 }: KnownMistake,
+  mistake: KnownMistake,
   showing: Showing,
 ): Promise<void> {
-  const entry = app.store.state.library.find((e) => e.id === id);
+  const entry = app.store.state.library.find((e) => e.id === mistake.scenario);
   const scenario = entry && (await textOf(app.store, entry).catch(() => undefined));
-  if (scenario) open(app, scenario, chosen, showing);
+  if (scenario) open(app, scenario, caseOf(mistake, scenario), showing);
   else app.session.toast("This scenario could not be loaded. Check your connection.");
 }
 

@@ -1,5 +1,5 @@
 // The "Can this go wrong?" button and its answer. The answer has a check mark only if every search
-// finished. Any answer other than "Yes" also says what the searches left out.
+// finished, and no option breaks a rule. Any answer other than "Yes" also says what they left out.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
@@ -88,6 +88,8 @@ function answer(app: ExploreApp, a: Answer): TemplateResult {
           ${coverage(q)}`,
       );
     }
+    case "unexposed":
+      return outcome("idle", html`<b>Unknown</b>: ${withCodeSpans(a.reason)}. ${coverage(q)}`);
     case "unfinished": {
       const further = button(
         "Search further",

@@ -4,6 +4,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Exploration } from "../engine/abi";
 import { icon } from "../ui/icons";
+import { withCodeSpans } from "./placeholder";
 import {
   capital,
   controls,
@@ -46,7 +47,7 @@ export function searches(app: App): TemplateResult | typeof nothing {
 export function headline(x: Exploration, isRunning: boolean): TemplateResult {
   if (x.over)
     return html`<p class="outcome ${statusOf(x)}" role="status">
-      ${icon(icons[statusOf(x)])}<span>${x.outcome}.</span>
+      ${icon(icons[statusOf(x)])}<span>${withCodeSpans(x.outcome)}.</span>
     </p>
       ${x.judged ? html`<p class="quiet">${capital(x.judged)}.</p>` : nothing}`;
   if (!isRunning)

@@ -20,11 +20,12 @@ export function searchLine(app: App): TemplateResult | typeof nothing {
     </p>`;
   }
   const broken = all.find((x) => x.counterexample);
-  const shown = broken ?? all.find((x) => !x.complete) ?? all[0];
+  const shown = broken ?? all.find((x) => !x.complete || x.unknown) ?? all[0];
   if (!shown) return nothing;
+  const outcome = shown.outcome.replaceAll("`", "");
   return html`<p class="searching">
     <span class="outcome ${statusOf(shown)}"
-      >${icon(icons[statusOf(shown)])}<span>Search result: ${shown.outcome}.</span></span
+      >${icon(icons[statusOf(shown)])}<span>Search result: ${outcome}.</span></span
     >
     ${controls(app, shown, false)}
   </p>`;
@@ -102,6 +103,7 @@ type Status = "holds" | "violated" | "idle";
 
 export function statusOf(x: Exploration): Status {
   if (x.violation) return "violated";
+  if (x.unknown) return "idle";
   const answered = x.reached.length > 0 && !x.bounded && !x.stopped;
   // A search that was meant to check properties may have had nothing to check.
   const settled = x.judged ? x.safe : x.complete;

@@ -5,20 +5,29 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { Exploration } from "../engine/abi";
 import { statesOf } from "../engine/verdict";
 import { fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
-import { type KnownMistake, knownMistake } from "../model/mistakes";
+import type { KnownMistake } from "../model/mistakes";
 import { changedRules } from "../model/rule-changes";
-import { type Sizes, searchScenario } from "../model/settings";
+import { type Settings, searchedProposers, searchScenario } from "../model/settings";
 import type { Inquiry } from "../state/settings-search";
 import { icon } from "../ui/icons";
 import {
   askBesideRun,
   CAN_GO_WRONG,
   describeMistake,
+  mistakeOfSettings,
   mistakeToReport,
   openFound,
   openMistake,
 } from "./counterexample";
-import { button, controls, explorations, formatCount, retryButton } from "./search-results";
+import { withCodeSpans } from "./placeholder";
+import {
+  button,
+  capital,
+  controls,
+  explorations,
+  formatCount,
+  retryButton,
+} from "./search-results";
 import type { SettingsApp } from "./settings-form";
 
 /** Returns the answer that replaces the diagram, if the scenario is the form's search. */
@@ -66,7 +75,7 @@ function scope(app: SettingsApp, x: Exploration | undefined): TemplateResult {
   const isYes = x?.over && (x.violation || isRunBroken(app));
   // One failing run settles the question, whatever the search has left out.
   if (isYes) return html`<p class="settings"><b>Settings:</b> ${describeSettings(app)}</p>`;
-  return bounds(app);
+  return bounds(app, x);
 }
 
 function isRunBroken(app: SettingsApp): boolean {
@@ -75,40 +84,50 @@ function isRunBroken(app: SettingsApp): boolean {
 
 export function describeSettings(app: SettingsApp): string {
   const { settings } = app.experiment.current!;
-  return [quorums(settings.sizes!), ...changedRules(settings)].join(" ");
+  return [nodes(settings), ...changedRules(settings)].join(" ");
 }
 
-function bounds(app: SettingsApp): TemplateResult {
+function bounds(app: SettingsApp, x: Exploration | undefined): TemplateResult {
   const { settings } = app.experiment.current!;
   const crash = searchScenario(settings).includes(" crashes ");
-  const slowDisk = searchScenario(settings).includes("disk sync ");
+  // The core chooses the faults of the disks, so only the search itself can name them.
+  const disks = (x?.bounds ?? []).filter(([subject]) => /^(writes|a restart)$/.test(subject));
   const onlyProperty = searchScenario(settings).includes("expect safe ");
   return html`<dl>
       <dt>Settings</dt>
       <dd>${describeSettings(app)}</dd>
       <dt>Searched</dt>
       <dd>
-        Two proposers, two ballots and two values. Messages may be late, lost or duplicated.
+        ${ballots(searchedProposers(settings.proposers))} Messages may be late, lost or duplicated.
         ${crash ? "One node may crash and restart." : nothing}
-        ${slowDisk ? "Writes to disk take time." : "Writes to disk are instant."}
+        ${disks.map((bound) => `${capital(bound.join(" "))}. `)}
         ${onlyProperty ? "It checks only that no later ballot replaces a chosen value." : nothing}
       </dd>
       <dt>Left out</dt>
       <dd>
-        More proposers and ballots, ${crash ? "more crashes" : "crashes"}, timeouts,
-        suspected failures, disk faults, separate learners, and whether a value is ever chosen.
+        More ballots, ${crash ? "more crashes" : "crashes"}, timeouts,
+        suspected failures, other disk faults, separate learners, and whether a value is ever chosen.
       </dd>
     </dl>`;
 }
 
-function quorums(sizes: Sizes): string {
-  const { acceptors, promises, votes } = sizes;
-  const count = acceptors === 1 ? "1 acceptor" : `${acceptors} acceptors`;
+function ballots(proposers: number): string {
+  if (proposers === 1) return "One proposer, two ballots and two values.";
+  if (proposers === 2) return "Two proposers, two ballots and two values.";
+  return "Three proposers, two ballots and two values, so at most two proposers compete.";
+}
+
+function nodes({ proposers, options, sizes }: Settings): string {
+  const { acceptors, promises, votes } = sizes!;
+  const counted = (n: number, role: string): string => `${n} ${role}${n === 1 ? "" : "s"}`;
+  const cluster =
+    `There ${proposers === 1 ? "is" : "are"} ${counted(proposers, "proposer")}. ` +
+    `Of ${counted(acceptors, "acceptor")},`;
+  // Without phase 1, nobody asks for promises, so their quorum means nothing.
+  if (options.phase1 === "skip") return `${cluster} ${votes} must accept.`;
   // Quorums that need not overlap are explained in the outcome, as the cause of the failure.
-  const overlap = quorumsOverlap(sizes)
-    ? " The two quorums always share an acceptor, so phase 1 reaches a voter of any chosen value."
-    : "";
-  return `Of ${count}, ${promises} must promise and ${votes} must accept.${overlap}`;
+  const overlap = quorumsOverlap(sizes!) ? " The two quorums always share an acceptor." : "";
+  return `${cluster} ${promises} must promise and ${votes} must accept.${overlap}`;
 }
 
 const thirdBallot = html`<p>
@@ -134,12 +153,15 @@ function progress(
 
 /** Offers the library's run of a known mistake, because the search can take long to find its own. */
 function mistakeOffer(app: SettingsApp): TemplateResult | typeof nothing {
-  const mistake = knownMistake(app.experiment.current!.settings.options);
+  const mistake = mistakeOfSettings(app);
   return mistake ? libraryFailure(app, mistake, undefined, nothing) : nothing;
 }
 
 function unknown(x: Exploration | undefined, stopped: boolean, actions: unknown): TemplateResult {
   const states = formatCount(x ? statesOf(x) : 0);
+  if (x?.complete && x.unknown)
+    return html`<p class="outcome idle">${icon("unknown")}<span>Unknown for these settings.</span></p>
+      <p>The search found no violation in ${states} states, but ${withCodeSpans(x.unknown)}.</p>`;
   if (x?.confirmation)
     return html`<p class="outcome idle">
         ${icon("unknown")}<span>Unknown: a quick search found nothing.</span>

@@ -9,6 +9,7 @@ import { withActionsInPlace } from "../model/script-edits";
 import {
   acceptorsOf,
   isSearchScenario,
+  MAX_PROPOSERS,
   type Options,
   onProductionCore,
   proposersOf,
@@ -31,7 +32,6 @@ import type { Store } from "./store";
 
 /** The form goes no higher, because each acceptor makes the search many times larger. */
 const MAX_ACCEPTORS = 5;
-const MAX_PROPOSERS = 3;
 const REFUSAL_MS = 10_000;
 
 /** A changed text, the name of its branch, and the node that it no longer has. */

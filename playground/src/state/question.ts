@@ -31,6 +31,8 @@ export type Answer =
   | { is: "found"; result: Exploration }
   /** Every search finished without a violation. */
   | { is: "none" }
+  /** The searches finished too, but none has exposed the rule that the protocol breaks. */
+  | { is: "unexposed"; reason: string }
   /** A search reached a limit, or the user stopped it. */
   | { is: "unfinished"; stopped: boolean }
   | { is: "failed"; reason: string };
@@ -116,7 +118,9 @@ export class Question {
       this.searches[effort] = { result, words: asked.words ?? "" };
     }
     const finished = this.searches.every((s) => s.result.complete);
-    this.end(finished ? { is: "none" } : { is: "unfinished", stopped: false });
+    if (!finished) return this.end({ is: "unfinished", stopped: false });
+    const reason = this.searches.at(-1)!.result.unknown;
+    this.end(reason ? { is: "unexposed", reason } : { is: "none" });
   }
 
   private found(result: Exploration): void {
