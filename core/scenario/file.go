@@ -40,6 +40,10 @@ func Parse(name, text string, v *Vocabulary) (*File, error) { return syntax.Pars
 // equals f except for positions, and formatting it again yields the same text.
 func Format(f *File) string { return syntax.Format(f) }
 
+// ProseLine returns a line that gives the keyword `title` or `about` exactly this text. If a line
+// such as `title Two leaders` would change the text, it uses the form `title="C# or F#?"`.
+func ProseLine(keyword, text string) string { return syntax.ProseLine(keyword, text) }
+
 // Decode checks that a text is UTF-8, and gives it "\n" line endings, as Parse does. The error is an
 // *Error with the position of the first invalid byte.
 func Decode(text string) (string, error) { return syntax.Decode(text) }

@@ -95,7 +95,7 @@ func (s *Search) scenarioReachingState(what string, shortest int, path []string)
 		found += ", in: " + title
 	}
 	return "title The shortest way to " + what + ": " + strconv.Itoa(shortest) +
-		" actions\nabout " + found + "\n" + s.scenarioFromPath(path) + "open here\n"
+		" actions\n" + ProseLine("about", found) + "\n" + s.scenarioFromPath(path) + "open here\n"
 }
 
 // scenarioFromPath returns a scenario that consists of the steps before the `explore` line,

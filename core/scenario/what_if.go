@@ -110,7 +110,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 
 	lines := (&Search{run: r}).scenarioHeaderLines(!r.Scenario.Header.ByHand)
 	if title := r.Scenario.Header.Title; title != "" {
-		lines = append(lines, "title "+title)
+		lines = append(lines, ProseLine("title", title))
 	}
 	done, later := past.doneAndPendingSteps(r.standaloneText)
 	if event >= 0 {

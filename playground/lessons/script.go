@@ -52,9 +52,8 @@ func (pl *parsedLesson) assemblePageScenarios(p *pageSource) {
 		about = strings.ReplaceAll(strings.ReplaceAll(about, "*", ""), "`", "")
 	}
 
-	// In a scenario, a number sign would begin a comment.
-	title := strings.ReplaceAll(p.Title, "#", "♯")
-	head := scenarioScript{{p.headingLine, "title " + title}, {p.headingLine, "about " + about}}
+	title := scenario.ProseLine("title", p.Title)
+	head := scenarioScript{{p.headingLine, title}, {p.headingLine, "about " + about}}
 
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
 	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, isOpenHereLine)]
@@ -90,7 +89,8 @@ func isOpenHereLine(l sourceLine) bool {
 func (pl *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioScript, string) {
 	s := slices.Concat(start, block)
 	for _, l := range block {
-		switch word, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " "); word {
+		first, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " ")
+		switch word, _, _ := strings.Cut(first, "="); word {
 		case "title", "about", "synod":
 			pl.addError(l.number, "leave out the `"+word+"` line, which the page supplies")
 			return s, ""

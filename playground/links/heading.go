@@ -81,7 +81,8 @@ func stepsOf(text string) (steps []string) {
 	for line := range strings.SplitSeq(text, "\n") {
 		line, _, _ = strings.Cut(line, " # ")
 		line = redundantOptionPattern.ReplaceAllString(line, "")
-		switch first, _, _ := strings.Cut(line, " "); first {
+		first, _, _ := strings.Cut(line, " ")
+		switch keyword, _, _ := strings.Cut(first, "="); keyword {
 		case "", "#", "title", "about", "cites", "note", "expect", "open", "words", "case":
 		default:
 			steps = append(steps, line)

@@ -9,7 +9,7 @@
 //	#L-08&at=12     a scenario of the library
 //	#paxos.ballots  a page of a lesson
 //
-// A text that uses multi-paxos has version 2 in place of 1.
+// A text that uses multi-paxos, or a line such as `title="…"`, has version 2 in place of 1.
 //
 // The # may be omitted, or preceded by the URL of a playground. In a URL of the edge Worker, /r/ or
 // /d/ takes its place.

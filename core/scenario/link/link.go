@@ -13,7 +13,7 @@
 // In version 1, the protocol multi-paxos has the defaults of release 0.12, and in version 2 it has
 // those of a real node. Decoding adds the option defaults=0.12 to a text of version 1, which thus
 // keeps its runs. It also removes any quoting from the scenarios of a lesson. Encoding writes
-// version 2 only for a text that this would change.
+// version 2 only for a text that this would change, or that has a line such as `title="…"`.
 //
 // Links are untrusted input. A link is rejected unless all of TEXT is valid, and decompression
 // stops at MaxTextBytes.

@@ -19,6 +19,9 @@ var (
 			`[\s\p{Zs}]*(?:$|#)|[\s\p{Zs}]+(?:\$|[^\s\p{Zs}]+=))`)
 )
 
+// verbatimLinePattern matches a title or description in the verbatim form, which release 0.12 lacks.
+var verbatimLinePattern = regexp.MustCompile(`(?im)^[ \t]*(?:title|about)="`)
+
 // changedProtocol is the start of the name multi-paxos. A word processor may replace the hyphen.
 const changedProtocol = "multi"
 
@@ -54,9 +57,9 @@ func migrateLine(line string) string {
 }
 
 // versionOf returns the lowest version in which a text has today's meaning. Earlier releases can
-// therefore open a link unless it uses multi-paxos or quotes a scenario.
+// therefore open a link unless it uses multi-paxos, quotes a scenario or has a verbatim line.
 func versionOf(text string) string {
-	if migrate(text) == text {
+	if migrate(text) == text && !verbatimLinePattern.MatchString(text) {
 		return "1"
 	}
 	return "2"

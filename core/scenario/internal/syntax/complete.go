@@ -52,7 +52,7 @@ func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool
 	}
 	prose := len(c.precedingWords) > 0 &&
 		findIgnoringCase([]string{"title", "about"}, c.precedingWords[0]) != ""
-	if prose || len(begun)+len(rest) > MaxTextBytes {
+	if prose || isVerbatimLine(line) || len(begun)+len(rest) > MaxTextBytes {
 		return nil, true
 	}
 

@@ -50,7 +50,7 @@
 // followed by a digit. Keywords are case-insensitive and are printed in their canonical case,
 // whereas names are kept as written. The arguments of a command or a message are separated by
 // commas or spaces. Text in braces or quotes is a single value, and spaces are ignored when values
-// are compared.
+// are compared. A title or a description may also have a verbatim form (verbatim.go).
 //
 // # Header
 //
@@ -70,7 +70,8 @@
 // `$n` and `${n}` are replaced by a value of an `each` line. They may appear anywhere below that
 // line, even inside a word. A variable that expands to several words (a set, an order or a split)
 // must be a whole word. A variable that expands to no words leaves an empty list, and a step on an
-// empty list does nothing. A substituted value is never split again.
+// empty list does nothing. A substituted value is never split again. In a run without variables, a
+// `$` in a quoted word is only text.
 //
 // `timeout` starts a header line if a time follows, and a step if a node follows. If a variable
 // follows, its first value decides. `disk` starts a header line if `sync` follows, and a step if a

@@ -15,9 +15,9 @@ type normalizedLine struct {
 }
 
 // normalizeTypography replaces the typographic characters in a line by ASCII. If asIs is set, it
-// leaves the line unchanged.
+// leaves the line unchanged, as it does with a verbatim title or description.
 func normalizeTypography(written string, asIs bool) normalizedLine {
-	if asIs || isAlreadyNormalized(written) {
+	if asIs || isAlreadyNormalized(written) || isVerbatimLine(written) {
 		return normalizedLine{text: written}
 	}
 	m := &typographyNormalizer{input: written, col: 1}

@@ -164,14 +164,20 @@ func (p *fileParser) readLine(n int, text string) {
 		return
 	}
 
-	words, comment, commented, err := splitLine(normalizeTypography(text, p.keepTypography))
+	line := normalizeTypography(text, p.keepTypography)
+	words, comment, commented, err := splitLine(line)
 	switch {
 	case err != nil:
 		err.Pos.Line = n
 		p.sawBadLine = true
 		p.addError(err)
 	case len(words) > 0:
-		l := Line{Pos: Pos{n, words[0].Col}, Words: words, Above: p.pendingComments}
+		l := Line{
+			Pos:        Pos{n, words[0].Col},
+			Words:      words,
+			Above:      p.pendingComments,
+			isVerbatim: isVerbatimLine(line.text),
+		}
 		if commented {
 			l.Beside = comment
 		}
@@ -186,6 +192,10 @@ func (p *fileParser) readLine(n int, text string) {
 // splitLine splits a line into words and a comment. The text after `title`, `about` and `case NAME`
 // is a single word.
 func splitLine(l normalizedLine) (words []Word, comment string, commented bool, err *Error) {
+	if isVerbatimLine(l.text) {
+		return scanVerbatimLine(l.text)
+	}
+
 	first := strings.TrimLeft(l.text, " \t")
 	if end := strings.IndexAny(first, " \t#"); end >= 0 {
 		first = first[:end]

@@ -58,6 +58,7 @@ type Line struct {
 
 	kind         lineKind
 	hasLaterStep bool // whether a step follows in the same block
+	isVerbatim   bool // whether it has the form `title="…"`; see verbatim.go
 
 	// A line without variables is parsed only once, and the result is cached here.
 	cachedStatement Statement
@@ -86,6 +87,10 @@ type Word struct {
 
 // Text returns the canonical text of the line, without comments.
 func (l *Line) Text() string {
+	if l.isVerbatim && len(l.Words) > 1 {
+		return verbatimLine(l.Words[0].Text, l.Words[1].Text)
+	}
+
 	var b strings.Builder
 	for i, w := range l.Words {
 		if i > 0 {
@@ -98,6 +103,9 @@ func (l *Line) Text() string {
 
 // hasNoVariables reports whether the line holds no variable.
 func (l *Line) hasNoVariables() bool {
+	if l.isVerbatim {
+		return true
+	}
 	for _, w := range l.Words {
 		if _, _, found := findVariableRef(w.Text); found {
 			return false

@@ -67,7 +67,7 @@ func (s *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 	for i, w := range l.Words {
 		var made []string
 		var err *Error
-		if strings.IndexByte(w.Text, '$') < 0 {
+		if strings.IndexByte(w.Text, '$') < 0 || s.isLiteral(l, w.Text) {
 			words = append(words, substitutedWord{w.Text, w.Col, i})
 			bytes += len(w.Text) + 1
 		} else if made, err = s.expandWord(w.Text, l.isFreeText(i)); err == nil {
@@ -99,6 +99,12 @@ func (s *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 	}
 
 	return words, nil
+}
+
+// isLiteral reports whether a `$` in a word of l is only text. That holds in a verbatim line, and
+// in the quoted words of a run that has no variables.
+func (s *variableSubstituter) isLiteral(l *Line, word string) bool {
+	return l.isVerbatim || (word[0] == '"' && len(s.bindings) == 0)
 }
 
 // isFreeText reports whether word i of the line is free text, such as a title.

@@ -28,8 +28,10 @@ func (r *report) printIntroduction(w io.Writer) {
 
 	// With --protocol, even an author's own explanation describes a different run.
 	if len(header.About) > 0 && r.otherProtocol == nil {
-		printParagraph(w, "", strings.Join(header.About, " "))
-		fmt.Fprintln(w)
+		for _, paragraph := range paragraphsOf(header.About) {
+			printParagraph(w, "", paragraph)
+			fmt.Fprintln(w)
+		}
 	}
 
 	printParagraph(w, "", protocolParagraph(r.protocolOf(r.cases[0])))
@@ -54,6 +56,11 @@ func (r *report) printIntroduction(w io.Writer) {
 		printParagraph(w, "  ", sentence)
 	}
 	fmt.Fprintln(w)
+}
+
+// paragraphsOf joins the `about` lines of a scenario, and splits them at their line breaks.
+func paragraphsOf(about []string) []string {
+	return strings.FieldsFunc(strings.Join(about, " "), func(r rune) bool { return r == '\n' })
 }
 
 // protocolOf returns the protocol on which s ran.

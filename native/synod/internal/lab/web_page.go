@@ -80,7 +80,7 @@ func scenarioWebPage(s *scenarioInput) (*webpage.Page, error) {
 	page := &webpage.Page{
 		Fragment:    link.Link{Text: text, View: s.view}.String(),
 		Title:       cmp.Or(header.Title, "A run of "+r.Protocol.Name),
-		Explanation: []string{strings.Join(header.About, " ")},
+		Explanation: paragraphsOf(header.About),
 	}
 	// Play's protocol line and first steps only set up its cluster.
 	if s.view.Name == "play" {
