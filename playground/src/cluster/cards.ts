@@ -4,6 +4,10 @@ import { type SVGTemplateResult, svg } from "lit-html";
 import type { Cluster, Quorum } from "../engine/frame";
 import { colourOf } from "./colour";
 import { type Box, covered, freePlace, type Geometry, type Point, shorten } from "./geometry";
+import { fitted, lettersOf } from "./text-width";
+
+/** How much wider a value is than ordinary text, because it is bold. */
+const BOLD = 1.15;
 
 export interface Card {
   box: Box;
@@ -21,7 +25,7 @@ export function cardsOf(cluster: Cluster, g: Geometry, taken: Box[]): Card[] {
     const { value, owner } = quorums[0];
     // The card is normally green, which would contradict a value such as "red".
     const kind = cluster.coloursValues ? `decision ${colourOf(owner)}` : "decision";
-    cards.push(list(kind, ["chosen", shorten(value, 14)], g, taken));
+    cards.push(list(kind, ["chosen", fitted(value, 14)], g, taken));
   }
   if (eras) {
     const others = [...taken, ...cards.map((card) => card.box)];
@@ -63,7 +67,10 @@ function roster(cluster: Cluster, g: Geometry): string[] {
 
 /** A card with a title and lines of text, which stays out of the way of the messages. */
 function list(kind: string, lines: string[], g: Geometry, taken: Box[]): Card {
-  const width = Math.max(...lines.map((text) => text.length)) * g.text.width + 16;
+  const letters = lines.map((text, i) =>
+    i && kind !== "roster" ? lettersOf(text) * BOLD : text.length,
+  );
+  const width = Math.round(Math.max(...letters) * g.text.width) + 16;
   const height = lines.length * g.text.height + 12;
   const wanted =
     kind === "roster" ? { x: g.width, y: 0.3 * g.height } : { x: 0, y: 0.4 * g.height };
@@ -91,9 +98,10 @@ function conflict(cluster: Cluster, chosen: Quorum[], g: Geometry, taken: Box[])
     // A narrow card leaves out the voters, which the rings around the nodes show anyway.
     [value, ballot ? `ballot ${ballot}` : "", namesOf(cluster, voters)]
       .slice(0, rows)
-      .map((text, k) => shorten(text, k ? 18 : 11)),
+      .map((text, k) => (k ? shorten(text, 18) : fitted(text, 11))),
   );
-  const letters = Math.max(12, ...columns.flat().map((text) => text.length));
+  const values = columns.map(([value]) => Math.ceil(lettersOf(value!) * BOLD));
+  const letters = Math.max(12, ...values, ...columns.flat().map((text) => text.length));
   const column = letters * g.text.width + 14;
   const [width, height] = [quorums.length * column + 6, (rows + 1.6) * line + 8];
   const ys = g.places.flatMap((place) => place?.y ?? []);

@@ -6,6 +6,7 @@ import { colourOf } from "./colour";
 import { gaugesOf } from "./gauges";
 import { type Box, clamp, clientSize, detailsHeight, type Geometry, wrap } from "./geometry";
 import { logView, tilesOf, widthOf } from "./log";
+import { fitted, lettersOf } from "./text-width";
 
 /** Returns the details of node `n`, and the box that they cover. */
 export function details(
@@ -27,7 +28,7 @@ export function details(
   const width = Math.max(
     widthOf(tiles, g),
     gauges.length ? gaugeWidth : 0,
-    ...lines.map(({ text }) => text.length * g.text.width * 0.92),
+    ...lines.map(({ text }) => lettersOf(text) * g.text.width * 0.92),
   );
 
   const client = clientSize(g);
@@ -73,7 +74,10 @@ function linesOf(node: FrameNode, g: Geometry, fits: number): { text: string; ki
   return [
     ...parts.filter(Boolean).map((text) => ({ text, kind: "status" })),
     ...(node.rows ?? []).flatMap((row) =>
-      wrap(row.text, fits).map((text) => ({ text, kind: row.fresh ? "row fresh" : "row" })),
+      wrap(row.text, fits).map((line) => ({
+        text: fitted(line, fits),
+        kind: row.fresh ? "row fresh" : "row",
+      })),
     ),
   ];
 }

@@ -4,6 +4,7 @@ import { nothing, type SVGTemplateResult, svg } from "lit-html";
 import { type FrameNode, WHOLE } from "../engine/frame";
 import { colourOf } from "./colour";
 import { clientSize, type Geometry, type Point, shorten } from "./geometry";
+import { fitted, lettersOf } from "./text-width";
 
 const CROWN = "M-10 6 L-12 -6 L-5.5 -1 L0 -9 L5.5 -1 L12 -6 L10 6 Z";
 /** How far a crown reaches above the center of its disc, as a share of the radius. */
@@ -41,8 +42,8 @@ export function acceptedTag(
   if (!accepted) return nothing;
   const [letter, height] = g.compact ? [7.4, 16] : [8.8, 22];
   // The tag may be a little wider than its disc, but must not reach the next one.
-  const text = shorten(accepted.value, Math.floor((2.5 * g.radius) / letter));
-  const width = Math.round(text.length * letter + height * 0.6);
+  const text = fitted(accepted.value, Math.floor((2.5 * g.radius) / letter));
+  const width = Math.round(lettersOf(text) * letter + height * 0.6);
   const [x, y] = [place.x, place.y + g.radius - height / 4].map(Math.round);
   return svg`<g class="accepted ${colourOf(accepted.owner)}" transform="translate(${x} ${y})">
     <rect x=${-width / 2} y=${-height / 2} width=${width} height=${height} rx="5" />

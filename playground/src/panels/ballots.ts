@@ -194,8 +194,14 @@ export function withoutNodes(ballots: Ballot[], hidden: string[], describe: Desc
   });
 }
 
+/** A long value may wrap anywhere, or else it would push the other columns out of sight. */
+function wrapping(value: string): string | typeof nothing {
+  return value.length > 12 ? "long" : nothing;
+}
+
 function proposal(value: string, chosen: boolean): TemplateResult {
-  return html`<div>${value}${chosen ? html` <small>chosen by a quorum</small>` : nothing}</div>`;
+  const remark = chosen ? html` <small>chosen by a quorum</small>` : nothing;
+  return html`<div class=${wrapping(value)}>${value}${remark}</div>`;
 }
 
 function cell(app: App, vote: Vote | undefined, chosen: Set<string>): TemplateResult {
@@ -210,7 +216,8 @@ function cell(app: App, vote: Vote | undefined, chosen: Set<string>): TemplateRe
   return html`<td class="${kind}${fresh}">
     ${steps.map(
       ([text, event]) =>
-        html`<div><button class="jump" @click=${() => app.go(event + 1)}>${text}</button></div>`,
+        html`<div class=${wrapping(text)}><button class="jump"
+          @click=${() => app.go(event + 1)}>${text}</button></div>`,
     )}
     ${reported ? html`<small>reported ${reported}</small>` : nothing}
   </td>`;
