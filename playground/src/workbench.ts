@@ -26,9 +26,10 @@ import { isSearchAlone } from "./panels/search-results";
 import { now } from "./shell/caption";
 import { clusterPicture, pictureChoice } from "./shell/cluster-picture";
 import { openExercisesAtTheirEnd } from "./shell/exercise";
-import { checkOtherRuns } from "./shell/expectations";
+import { checkOtherRuns, failuresOf } from "./shell/expectations";
 import { addCluster, addFeatures, type FullApp, liveViews } from "./shell/features";
 import { header } from "./shell/header";
+import { listenHeaderLinks } from "./shell/header-links";
 import { headingOf } from "./shell/heading";
 import { inspector } from "./shell/inspector";
 import { helpSheet, listenKeys } from "./shell/keyboard";
@@ -238,6 +239,7 @@ function leave(): void {
   if (store.state.tab === "cluster") store.set({ tab: "inspect" });
   session.leave();
   address.leave();
+  session.dismissToast(); // it is about the previous run
   store.set({ writing: false });
   scrollTo(0, 0);
   for (const part of ["stage", "story", "panel"]) element(part).scrollTop = 0;
@@ -312,7 +314,7 @@ function panel(tab: Tab): TemplateResult {
     case "inspect":
       return inspector(app);
     case "text":
-      return scenario(app);
+      return scenario(app, failuresOf(app));
     case "events":
       return events(app);
     case "cluster":
@@ -357,7 +359,7 @@ function draw(): void {
   strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
   if (app.comparison.open && !staged) second.resize();
   lessons.follow();
-  void app.editor.follow();
+  void app.editor.follow(failuresOf(app));
   revealLine();
   if (!playing) address.follow();
 }
@@ -500,6 +502,7 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   listenPointing(() => store.changed());
   listenPictures();
   listenKeys(app);
+  listenHeaderLinks(app, element("top"));
   listenDrops(app);
   openExercisesAtTheirEnd(app);
   checkOtherRuns(app);

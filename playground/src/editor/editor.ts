@@ -29,6 +29,7 @@ import {
 import { tags } from "@lezer/highlight";
 import type { Fault, Offers } from "../engine/abi";
 import { proseTokens, type Token, tokens } from "./highlight";
+import { type Remark, remarksBelowLines, showRemarks } from "./remarks";
 
 export type { EditorView } from "@codemirror/view";
 
@@ -72,6 +73,7 @@ export function edit(
       highlightActiveLine(),
       lintGutter(),
       runningLine,
+      remarksBelowLines,
       EditorView.lineWrapping,
       EditorView.scrollMargins.of(covered),
       syntaxHighlighting(style),
@@ -97,14 +99,24 @@ export function edit(
 
 /** Returns how much of the editor the page's fixed bars cover on a small screen. */
 function covered(): { top: number; bottom: number } | null {
-  return innerWidth > 700 ? null : { top: 150, bottom: 130 };
+  if (innerWidth > 700) return null;
+  const messages = document.querySelector(".editor + .messages")?.clientHeight ?? 0;
+  return { top: 150, bottom: 130 + messages };
 }
 
 /**
  * Updates the editor's text (if it differs), its error markers and the highlighted current line.
+ * Without `remarks`, those that are shown stay with their lines.
  */
-export function show(view: EditorView, text: string, faults: Fault[], line: number): void {
-  if (view.state.doc.toString() !== text) {
+export function show(
+  view: EditorView,
+  text: string,
+  faults: Fault[],
+  line: number,
+  remarks?: Remark[],
+): void {
+  const textIsNew = view.state.doc.toString() !== text;
+  if (textIsNew) {
     view.dispatch({
       changes: { from: 0, to: view.state.doc.length, insert: text },
       effects: replaced.of(null),
@@ -117,6 +129,13 @@ export function show(view: EditorView, text: string, faults: Fault[], line: numb
       faults.map((f) => diagnostic(view.state.doc, f)),
     ),
   );
+  if (remarks) showRemarks(view, remarks, textIsNew);
+}
+
+/** Moves the cursor to the end of a line, and focuses the editor. */
+export function goToLine(view: EditorView, line: number): void {
+  const { doc } = view.state;
+  selectRange(view, doc.line(Math.min(line, doc.lines)).to, 0);
 }
 
 /** Selects a range of the text and focuses the editor, so that typing replaces the range. */

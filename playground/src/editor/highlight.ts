@@ -9,7 +9,7 @@ export type Token = "comment" | "text" | "number" | "head" | "verb" | "sign" | "
 const PARTS = [
   /\s+/,
   /#(?!\d).*|^\s*#.*/,
-  /"[^"]*"?/,
+  /(?<=^\s*(?:title|about)=)"(?:[^"\\]|\\.)*"?|"[^"]*"?/,
   /->|<->|\||=|!=|<=|>=|<|>/,
   /[A-Za-z][\w'$-]*|\$\w+/,
   /-?\d[\w.]*%?/,

@@ -4,17 +4,18 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import type { Chapter, Fault } from "../engine/abi";
+import type { Chapter } from "../engine/abi";
+import type { Failure } from "../model/file-failures";
 import { lineAt } from "../model/navigation";
-import { hasOnlyErrors, withCodeSpans } from "../panels/placeholder";
-import { capital } from "../panels/search-results";
 import type { Session } from "../state/session";
 import type { Store } from "../state/store";
 import { download } from "../ui/download";
 import type { EditorView } from "./editor";
 import { chooseFile } from "./file-drop";
 import { tokens } from "./highlight";
+import { messages, problemsOf, textStatus } from "./problems";
 import { reference } from "./reference";
+import type { Remark } from "./remarks";
 import { newButton, type Template } from "./templates";
 
 /** The app, with the scenario editor. */
@@ -22,17 +23,14 @@ export interface EditorApp extends App {
   editor: TextEditor;
 }
 
-export function scenario(app: EditorApp): TemplateResult {
-  const { text, errors, parsed } = app.run.state;
+/** `failures` are the reasons for which `synod run` would fail the text, as far as they are known. */
+export function scenario(app: EditorApp, failures: Failure[] = []): TemplateResult {
+  const { parsed } = app.run.state;
   const { editing } = app.store.state;
+  const problems = problemsOf(app.run, failures);
+  // The editor comes first, so that a message cannot push the line that is being typed away.
   return html`<div class="textbar">
-      <span class="grow"
-        >${
-          errors.length
-            ? html`<b class="bad">${count(errors.length)}</b>`
-            : html`${text.trimEnd().split("\n").length} lines`
-        }</span
-      >
+      <span class="grow">${textStatus(app.run, problems)}</span>
       ${
         editing
           ? nothing
@@ -54,50 +52,18 @@ export function scenario(app: EditorApp): TemplateResult {
         Download
       </button>
     </div>
-    ${faults(app)}${warnings(app)}
     ${
       editing
         ? html`<div class="editor" ${ref((e) => e && app.editor.mount(e as HTMLElement))}></div>
-            ${reference(app)}`
-        : readOnlyListing(app)
+            ${messages(app, problems)} ${reference(app)}`
+        : html`${messages(app, problems)} ${readOnlyListing(app, problems)}`
     }`;
 }
 
-function count(errors: number): string {
-  return errors === 1 ? "1 error" : `${errors} errors`;
-}
-
-function message({ line, text }: Fault): TemplateResult {
-  return html`<li><b>Line ${line}</b> ${withCodeSpans(capital(text))}</li>`;
-}
-
-function faults(app: EditorApp): TemplateResult | typeof nothing {
-  const { errors } = app.run.state;
-  const { editing } = app.store.state;
-  if (!errors.length || (hasOnlyErrors(app) && !editing)) return nothing;
-  return html`<div class="messages" role="alert">
-    <ul class="faults">
-      ${errors.slice(0, 5).map(message)}
-    </ul>
-  </div>`;
-}
-
-/** Lists the warnings: lines that are valid but may not mean what their author intended. */
-function warnings(app: EditorApp): TemplateResult | typeof nothing {
-  const { errors, parsed, verdict } = app.run.state;
-  const allWarnings = [...(parsed?.warnings ?? []), ...(verdict?.warnings ?? [])];
-  if (errors.length || !allWarnings.length) return nothing;
-  return html`<div class="messages" role="status">
-    <ul class="faults warnings">
-      ${allWarnings.slice(0, 5).map(message)}
-    </ul>
-  </div>`;
-}
-
-function readOnlyListing(app: EditorApp): TemplateResult {
-  const { text, trace, position, errors } = app.run.state;
+function readOnlyListing(app: EditorApp, problems: Remark[]): TemplateResult {
+  const { text, trace, position } = app.run.state;
   const now = lineAt(trace, position);
-  const wrong = new Set(errors.map((e) => e.line));
+  const wrong = new Set(problems.map(({ line }) => line));
   const lines = text.replace(/\n$/, "").split("\n");
   return html`<div
     class="listing"
@@ -207,13 +173,23 @@ export class TextEditor {
   }
 
   /** Updates the editor from the store: the text, the errors, and the line of the current event. */
-  async follow(): Promise<void> {
+  async follow(failures: Failure[] = []): Promise<void> {
     const { run } = this.session;
     if (!this.store.state.editing || !this.view || !this.container?.isConnected) return;
-    const { selectRange, show } = await import("./editor");
+    const { goToLine, selectRange, show } = await import("./editor");
     const line = lineAt(run.state.trace, run.state.position);
     if (!this.view) return;
-    show(this.view, this.session.text, run.state.errors, line);
+    // Until a typed text has run, the line numbers are those of an earlier text.
+    const isCurrent = !this.session.isTyping && run.isSettled;
+    const remarks = isCurrent ? problemsOf(run, failures) : undefined;
+    show(this.view, this.session.text, run.state.errors, line, remarks);
+
+    const { lineToEdit } = this.store.state;
+    if (lineToEdit) {
+      this.store.set({ lineToEdit: 0 });
+      goToLine(this.view, lineToEdit);
+    }
+
     if (this.pendingTemplate?.text !== this.session.text) return;
     selectRange(
       this.view,

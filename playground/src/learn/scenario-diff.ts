@@ -38,7 +38,7 @@ export function changedFrom(library: Entry[], text: string): Changed | undefined
  */
 function withoutProse(lines: string[]): string[] {
   return lines
-    .filter((line) => !/^(title|about) /.test(line))
+    .filter((line) => !/^(title|about)[ =]/.test(line))
     .map((line) => line.replace(/^(case \S+) .*/, "$1"));
 }
 

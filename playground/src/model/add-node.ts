@@ -59,7 +59,7 @@ export function addNode(
 export function linesOfCase(lines: string[], chosen: number, keyword: string): number[] {
   let section = -1;
   return lines.flatMap((line, i) => {
-    const first = line.trim().split(" ")[0];
+    const first = line.trim().split(/[ =]/)[0];
     if (first === "case") section++;
     return first === keyword && (section < 0 || section === chosen) ? [i] : [];
   });

@@ -7,7 +7,7 @@ import { isSetup } from "./script-edits";
 const ANSWER_COMMENT = "# The answer begins here.";
 
 const EXPECTATION = /^(at \S+ )?expect /;
-const NO_STEP = /^(#|$|(title|about|cites|measure) )/;
+const NO_STEP = /^(#|$|(title|about|cites|measure)[ =])/;
 
 /** The lines of an exercise, in the order in which they appear. */
 interface Parts {

@@ -11,7 +11,7 @@ export const VARIED_FAILURE_TITLE = "A variation of a run that the search found"
 
 /** Matches the core's description of a found run, or the end of `quorumFlaw` or `fatalEnd`. */
 const EXPLANATION =
-  /^about Found by the search|(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
+  /^about(?: |=")Found by the search|(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
 
 /**
  * Returns the lines in which the search describes its run. A link does not record who wrote a line,
@@ -19,7 +19,7 @@ const EXPLANATION =
  */
 export function findingOf(text: string): string[] {
   const lines = text.split("\n");
-  const about = lines.filter((line) => line.startsWith("about ") && EXPLANATION.test(line));
+  const about = lines.filter((line) => line.startsWith("about") && EXPLANATION.test(line));
   // A search for a violation expects nothing else, whereas a search for a state describes that state.
   const foundState = /^title The shortest way to (?!break )(.*)/m.exec(text)?.[1] ?? "";
   const isClaim = (line: string): boolean =>
@@ -73,7 +73,7 @@ export function fatalEnd(property: string, guarantee: string | undefined): strin
 
 /** Replaces the title and description that the search wrote, which quote the scenario language. */
 export function describedFailure(counterexample: string, explanation: string): string {
-  const steps = counterexample.replace(/^(title|about) .*\n/gm, "");
+  const steps = counterexample.replace(/^(title|about)[ =].*\n/gm, "");
   const about = explanation && `about ${explanation}\n`;
   return `title ${FAILURE_TITLE}\n${about}${steps}`;
 }

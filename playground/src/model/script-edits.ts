@@ -1,6 +1,7 @@
 // Changes to a scenario's text that a visitor makes without the editor.
 
 import { linesOfCase } from "./add-node";
+import { proseLine, withoutControls } from "./prose";
 import type { Trace } from "./trace";
 
 /** Joins statements such as `deliver accept #1 P1 -> A1` that share their sender or receiver. */
@@ -18,26 +19,24 @@ export function joinDeliveries(statements: string[]): string[] {
   return joined.map(({ verb, from, to }) => `${verb} ${from} -> ${to}`);
 }
 
-/** Turns any text into one line, without the characters that the scenario language forbids. */
-function oneLine(text: string): string {
-  return text.replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ").trim();
+/** Writes a value as one word of the scenario language. A quotation mark within it is doubled. */
+export function valueWord(value: string): string {
+  if (/^[\p{L}\d]+(_[\p{L}\d]+)*$/u.test(value) && value.toLowerCase() !== "with") return value;
+  return `"${withoutControls(value, "\t").replaceAll('"', '""')}"`;
 }
 
-/** Writes a value as one word of the scenario language. */
-export function valueWord(text: string): string {
-  const value = oneLine(text);
-  if (/^[\p{L}\d_]+$/u.test(value) && value !== "with") return value;
-  return `"${value}"`;
+/** Returns the value from which `valueWord` made a word. */
+export function typedValue(word: string): string {
+  return /^"(.*)"$/.exec(word)?.[1]?.replaceAll('""', '"') ?? word;
 }
 
 /** Replaces the title and the explanation of the `case` section with the index `chosen`. */
 export function withHeading(text: string, chosen: number, title: string, about: string): string {
   const lines = text.split("\n");
   const old = ["title", "about"].flatMap((keyword) => linesOfCase(lines, chosen, keyword));
-  const heading = Object.entries({ title: oneLine(title), about: oneLine(about) })
-    .filter(([, words]) => words)
-    // Unless a digit follows, a number sign would begin a comment. A sharp looks the same.
-    .map(([keyword, words]) => `${keyword} ${words.replace(/#(?!\d)/g, "♯")}`);
+  const heading = [];
+  if (title.trim()) heading.push(proseLine("title", title));
+  if (about.trim()) heading.push(proseLine("about", about));
   const rest = lines.filter((_, i) => !old.includes(i));
   // The line with the language's version must stay first.
   return rest

@@ -8,6 +8,7 @@ import { caseOf, type KnownMistake, knownMistake } from "../model/mistakes";
 import { changedRules } from "../model/rule-changes";
 import { textOf } from "../state/catalog";
 import type { Showing } from "../state/counterexamples";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { button } from "./search-results";
 import type { SettingsApp } from "./settings-form";
@@ -126,9 +127,8 @@ export function shownAnswer(app: SettingsApp): TemplateResult | typeof nothing {
   const { answer } = counterexamples;
   const [verdict, explanation] = answer;
   if (!verdict) return nothing;
-  const back = button("Back to your run", "Return to the run from which you asked", () =>
-    counterexamples.goBack(),
-  );
+  const goBack = oncePerDoubleClick(() => counterexamples.goBack());
+  const back = button("Back to your run", "Return to the run from which you asked", goBack);
   return html`<div class="shown-answer" tabindex="-1" ${ref((box) => focusOnce(box, answer))}>
     <p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
     ${app.store.state.reading ? nothing : back}

@@ -15,6 +15,16 @@ export function withCodeSpans(sentence: string): (string | TemplateResult)[] {
   return sentence.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
 }
 
+/** Renders the number of a line, as a button that opens the editor there. */
+export function lineLink(app: App, line: number): TemplateResult | typeof nothing {
+  if (line < 1) return nothing;
+  const edit = (): void => {
+    app.show("text");
+    app.store.set({ editing: true, lineToEdit: line });
+  };
+  return html`<button class="jump line-link" @click=${edit}>Line ${line}</button>`;
+}
+
 export function errorBoard(app: App): TemplateResult {
   const { errors, text } = app.run.state;
   const { tab } = app.store.state;
@@ -25,7 +35,7 @@ export function errorBoard(app: App): TemplateResult {
       ${errors.slice(0, 8).map(
         (e) =>
           html`<li>
-            <p><b>Line ${e.line}</b> <code>${lines[e.line - 1] ?? ""}</code></p>
+            <p>${lineLink(app, e.line)} <code>${lines[e.line - 1] ?? ""}</code></p>
             <p>${withCodeSpans(capital(e.text))}</p>
           </li>`,
       )}

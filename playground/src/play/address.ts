@@ -3,6 +3,7 @@
 import type { Core } from "../engine/core";
 import { decode, encode, isCanonical, withChecksum } from "../engine/link";
 import { addressOf } from "../engine/site";
+import { saveUnwritten, takeUnwritten } from "../state/pending-text";
 import { PLAY } from "../state/screens";
 import type { LiveRun } from "./live-run";
 import { Script } from "./script";
@@ -15,22 +16,71 @@ const OWN = "own run";
 
 export class Address {
   private timer: ReturnType<typeof setTimeout> | undefined;
+  /** The run that was on screen before a reload, until it has been opened. */
+  private unwritten = takeUnwritten(location.hash);
+  /** The fragment that the last write replaced. */
+  private replaced: string[] = [];
+  /** Whether the visitor has changed or paused the run since it was opened. */
+  private isTouched = false;
+  /** Whether the URL has changed to another run or screen, which has not been opened yet. */
+  private isLeaving = false;
 
   constructor(
     private core: Core,
     private run: LiveRun,
-  ) {}
+  ) {
+    addEventListener("hashchange", () => {
+      this.isLeaving = true;
+      this.unwritten = undefined;
+    });
+    addEventListener("pagehide", () => this.saveForReload());
+  }
+
+  /** Whether there is a run to open, as opposed to a new cluster. */
+  get hasRun(): boolean {
+    return this.unwritten !== undefined || location.hash.includes("s=");
+  }
 
   /** Whether the address came from a link, as opposed to a reload or the Back button. */
   get isForeign(): boolean {
-    return history.state !== OWN;
+    return this.unwritten?.isForeign ?? history.state !== OWN;
   }
 
   /** Opens the run in the address, at the time that it names. */
   async open(): Promise<void> {
-    const link = await decode(await this.repaired(location.hash));
+    const { unwritten } = this;
+    const link = unwritten ?? (await decode(await this.repaired(location.hash)));
     const { script, end } = Script.read(link.text);
-    await this.run.open(script, end, link.at === undefined ? undefined : Math.max(link.at, 0));
+    try {
+      await this.run.open(script, end, link.at === undefined ? undefined : Math.max(link.at, 0));
+      if (unwritten?.time !== undefined) await this.run.seek(unwritten.time);
+    } finally {
+      this.unwritten = undefined;
+    }
+    // The URL may lack the last actions, or the whole run.
+    if (unwritten && !unwritten.isForeign) this.saveSoon();
+  }
+
+  /** Forgets the previous run, because another one is about to be opened. */
+  reset(): void {
+    this.cancel();
+    this.replaced = [];
+    this.isTouched = false;
+    this.isLeaving = false;
+  }
+
+  /** Time passes without any change of the URL, so the URL alone would lose the latest moments. */
+  private saveForReload(): void {
+    const { script, end, at, frame } = this.run;
+    // An untouched cluster simply starts again.
+    if (this.isLeaving || !(this.isTouched || this.hasRun)) return;
+    const isForeign = this.isForeign && !this.isTouched;
+    // The end is 0 while a run is being replayed from its start.
+    const shown = frame && end > 0 && { text: script.text(end), time: at, isForeign };
+    // A second reload can come before the run of the first one has been opened.
+    const run = this.unwritten ?? shown;
+    // A reload uses the URL as it was when the reload began, even if it has changed since.
+    if (run) saveUnwritten([...this.replaced, location.hash], run);
   }
 
   /** Puts the run into the address, so that a reload or the Back button returns to it. */
@@ -39,10 +89,13 @@ export class Address {
     const before = location.hash;
     const fragment = this.run.frame && (await this.fragment(PLAY));
     // The visitor may have followed a link while the text was being compressed.
-    if (fragment && location.hash === before) history.replaceState(OWN, "", addressOf(fragment));
+    if (!fragment || location.hash !== before) return;
+    this.replaced = [before];
+    history.replaceState(OWN, "", addressOf(fragment));
   }
 
   saveSoon(): void {
+    this.isTouched = true;
     this.cancel();
     this.timer = setTimeout(() => void this.save(), ADDRESS_MS);
   }

@@ -67,6 +67,8 @@ export class Controller {
   /** The time of the last animation frame that moved the playhead. */
   private lastTick: number | undefined;
   private ticking = false;
+  /** Whether the step had a result in the last frame. */
+  private hadResult = false;
   /** Where the playhead is being dragged to, while the core is busy. */
   private dragTarget: number | undefined;
 
@@ -157,7 +159,7 @@ export class Controller {
   async openAddress(): Promise<void> {
     this.reset();
     this.brokenSlot = 0;
-    this.playing = !location.hash.includes("s=");
+    this.playing = !this.address.hasRun;
     if (this.loading) this.draw();
     if (this.playing) return await this.awaitRequest(this.run.open());
     try {
@@ -168,10 +170,9 @@ export class Controller {
       const settled = end >= (script.actions.at(-1)?.at ?? Infinity) + AFTERMATH_MS;
       if (settled && !this.run.conflict) this.replayed = restoredIn(script);
       this.shared = isForeign && this.result !== "";
+      const moment = isForeign ? "at the moment when it was shared" : "where you left it";
       if (!this.conflict && !this.shared && !this.replayEnded)
-        this.notify(
-          "This run is paused at the moment when it was shared. Press Play to continue.",
-        );
+        this.notify(`This run is paused ${moment}. Press Play to continue.`);
       this.changed();
     } catch (error) {
       this.notify(`This link cannot be opened: ${reason(error)}. Here is a new cluster instead.`);
@@ -330,7 +331,7 @@ export class Controller {
     this.selection = this.replayed = this.dragTarget = undefined;
     this.failure = this.leaders = "";
     this.catching = this.shared = false;
-    this.address.cancel();
+    this.address.reset();
   }
 
   /** Leaves the run in the browser's history, before another one starts. */
@@ -380,6 +381,9 @@ export class Controller {
   private changed(): void {
     const { frame } = this.run;
     const result = this.missing ? this.conflict : this.survival;
+    // The Back button, and a tab that the browser has discarded, return to the address.
+    if (result && this.playing && !this.hadResult) this.address.saveSoon();
+    this.hadResult = result !== undefined;
     if (result) this.won.set(this.step, result);
     if (this.selection && !this.hasMenu) {
       this.selection = undefined;

@@ -80,7 +80,7 @@ class Screen {
       if (this.play.loading) location.reload();
       else if (isPlayAddress(location.hash)) void this.play.openAddress();
     });
-    if (opening) this.play.showRecorded(opening);
+    if (opening && !this.play.address.hasRun) this.play.showRecorded(opening);
     await this.play.openAddress();
   }
 

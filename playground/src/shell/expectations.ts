@@ -49,7 +49,7 @@ function ownFailures(app: App): Failure[] {
   const isFamily = (parsed?.cases?.[chosen]?.runs ?? 1) > 1;
   return (verdict?.expectations ?? [])
     .filter((e) => !e.met && !isFamily && !isAboutManyRuns(e))
-    .map(({ text, detail }) => ({ place: "", text, detail }));
+    .map(({ line, text, detail }) => ({ place: "", line, text, detail }));
 }
 
 function needsOtherRuns(app: App): boolean {
@@ -60,11 +60,12 @@ function needsOtherRuns(app: App): boolean {
 /** Checks a scenario's other runs in the background, but only while the page can show the result. */
 export function checkOtherRuns(app: App): void {
   app.store.onFrame(() => {
-    const { reading, staged } = app.store.state;
-    const { source, parsed, verdict } = app.run.state;
-    const showsAccount = (reading || staged) && source === "text";
-    const isWanted = showsAccount && needsOtherRuns(app) && !skipsOtherRuns(app);
-    const text = isWanted ? parsed!.canonical : "";
+    const { reading, staged, tab } = app.store.state;
+    const { source, verdict } = app.run.state;
+    const showsText = tab === "text" && !app.calm;
+    const showsResult = (reading || staged || showsText) && source === "text";
+    const isWanted = showsResult && needsOtherRuns(app) && !skipsOtherRuns(app);
+    const text = isWanted ? app.run.state.text : "";
     wholeFile.stopUnless(text);
     if (text && verdict && app.run.isSettled) wholeFile.check(text, () => app.store.changed());
   });
@@ -72,13 +73,13 @@ export function checkOtherRuns(app: App): void {
 
 /** Returns why `synod run` fails the scenario, or undefined if only unchecked runs could fail it. */
 export function failuresOf(app: App): Failure[] | undefined {
-  const { verdict, open, parsed } = app.run.state;
+  const { verdict, open, text } = app.run.state;
   // The library has its own tests.
   if (!verdict || open) return [];
 
   const own = ownFailures(app);
   if (!needsOtherRuns(app)) return own;
-  return wholeFile.failuresOf(parsed!.canonical) ?? (own.length ? own : undefined);
+  return wholeFile.failuresOf(text) ?? (own.length ? own : undefined);
 }
 
 /** Lists the expectations that a shared run does not meet, and says if some are not checked. */

@@ -5,6 +5,7 @@ import { ref } from "lit-html/directives/ref.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { App } from "../app";
 import { withWrappedLinesJoined } from "../engine/pasted-text";
+import { proseLines } from "../model/prose";
 import type { MyRuns } from "../state/my-runs";
 import { MAX_RUNS, type SavedRun } from "../state/saved-runs";
 import { download } from "../ui/download";
@@ -115,7 +116,7 @@ function select(field: Element | undefined): void {
 function nameOf({ name, text, problem }: SavedRun): string {
   if (problem === "newer") return "Saved by a newer version";
   if (problem === "damaged") return "Damaged run";
-  return name || /^title (.+)$/m.exec(text)?.[1] || "Untitled run";
+  return name || proseLines(text, "title")[0] || "Untitled run";
 }
 
 function when(ms: number): string {

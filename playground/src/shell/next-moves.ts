@@ -8,6 +8,7 @@ import { condition } from "../model/navigation";
 import { listOf } from "../model/reasons";
 import { hasSlowDisks, unsyncedNodes } from "../model/slow-disks";
 import type { SettingsApp } from "../panels/settings-form";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { isExercise, isSolved } from "./exercise";
 import {
@@ -88,10 +89,10 @@ export function resumeButtons(app: SettingsApp): TemplateResult | typeof nothing
   const { trace } = app.run.state;
   if ((isContinued(app) && isBuilding(app)) || !canTakeOver(app)) return nothing;
   const toEnd = html`<button class="act"
-    @click=${() => app.go(trace.count)}>Continue from the end</button>`;
+    @click=${oncePerDoubleClick(() => app.go(trace.count))}>Continue from the end</button>`;
   return html`<div class="resume">
     <button class="act next" title="Drop the later steps, and deliver the messages yourself"
-      @click=${() => takeOver(app)}>Continue from here</button>
+      @click=${oncePerDoubleClick(() => takeOver(app))}>Continue from here</button>
     ${isContinued(app) ? toEnd : nothing}
   </div>`;
 }

@@ -16,6 +16,7 @@ import type { CompareApp } from "../panels/compare";
 import { shownAnswer } from "../panels/counterexample";
 import { isSearchAlone, searchLine } from "../panels/search-results";
 import type { SettingsApp } from "../panels/settings-form";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { aboutOriginal, changes, ending, moments, oncePerRun, rules } from "./account";
 import { codeLabel } from "./code-label";
@@ -72,9 +73,9 @@ export function readingPage(app: SettingsApp): TemplateResult {
         ${trail(app, isOwn)}
         ${codeLabel(app)} ${isExercise(app) ? nothing : action}
       </p>
-      ${keyed(app.run.originalText, html`<h1 ${ref(scrollToTop)}>${title || untitled.title}</h1>`)}
+      ${keyed(app.run.originalText, html`<h1 class="as-typed" ${ref(scrollToTop)}>${title || untitled.title}</h1>`)}
       ${shownAnswer(app)}
-      ${lead ? html`<p class="about">${lead}</p>` : nothing}
+      ${lead ? html`<p class="about as-typed">${lead}</p>` : nothing}
       ${rulesFirst ? derived(rules) : nothing}
       ${selection(app)} ${derived(changes)} ${runSettings(app)}
       ${movesFirst ? settled(goalList) : nothing}
@@ -139,7 +140,8 @@ function notation(app: App): TemplateResult | typeof nothing {
 function trySettings(app: SettingsApp): TemplateResult | typeof nothing {
   if (!app.experiment.current?.isSearch) return nothing;
   const open = () => app.openText(`${withoutSteps(app.session.text)}schedule by-hand\n`);
-  return html`<button class="act" @click=${open}>Build a run with these settings</button>`;
+  return html`<button class="act" @click=${oncePerDoubleClick(open)}>
+    Build a run with these settings</button>`;
 }
 
 function trail(app: SettingsApp, isOwn: boolean): string {
@@ -156,9 +158,10 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
   const { session } = app;
   const hasUndo = app.run.state.branches.length > 0 || isNewRun(app) || isExercise(app);
   if (!hasUndo && !app.heading.original && !app.counterexamples.askedFrom) return nothing;
-  const button = (name: string, possible: boolean, action: () => unknown) =>
-    html`<button class="act" ?disabled=${!possible}
-      @click=${() => enqueue(app, async () => void (await action()))}>${name}</button>`;
+  const queued = (action: () => unknown) => () => enqueue(app, async () => void (await action()));
+  const button = (name: string, possible: boolean, onClick: () => void) =>
+    html`<button class="act" ?disabled=${!possible} @click=${onClick}>${name}</button>`;
+  const [wayBackName, canGoBack, goBack] = wayBack(app);
   // A wider screen has this button in its header.
   const copy = html`<button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>`;
   const canUndo = session.canUndo || (isExercise(app) && hasAnswer(session.text));
@@ -167,9 +170,25 @@ function history(app: SettingsApp): TemplateResult | typeof nothing {
   return html`<div class="run-history ${isSolved(app) ? "solved" : ""}"
     role="group" aria-label="Changes">
     ${isExercise(app) ? tally(app) : nothing}
-    ${hasUndo ? button("Undo", canUndo, () => undo(app)) : nothing}
-    ${button(...wayBack(app))}
-    ${hasRedo ? button("Redo", session.canRedo, () => session.redo()) : nothing}
+    ${
+      hasUndo
+        ? button(
+            "Undo",
+            canUndo,
+            queued(() => undo(app)),
+          )
+        : nothing
+    }
+    ${button(wayBackName, canGoBack, oncePerDoubleClick(queued(goBack)))}
+    ${
+      hasRedo
+        ? button(
+            "Redo",
+            session.canRedo,
+            queued(() => session.redo()),
+          )
+        : nothing
+    }
     ${isExercise(app) ? saveButton(app) : narrow.matches ? copy : nothing}
   </div>`;
 }

@@ -4,14 +4,18 @@ import { html, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Describe } from "../engine/abi";
 import { Kind, Note } from "../engine/core.gen";
+import { lastLine } from "../model/add-node";
 import { withoutFinding } from "../model/failure";
 import { isSingleValue } from "../model/reasons";
-import { valueWord, withHeading } from "../model/script-edits";
+import { typedValue, valueWord, withHeading } from "../model/script-edits";
 import { Dialog } from "../ui/dialog";
 import { addStep, enqueue } from "./moves";
 
 /** These are not names of colors, which would clash with the colors of the proposers. */
 const VALUES = ["tea", "milk", "juice", "water", "cocoa"];
+const LONGEST_VALUE = 60;
+const LONGEST_TITLE = 120;
+const LONGEST_DESCRIPTION = 4000;
 
 /** Returns the verb with which a node starts something in the scenario language, or "". */
 export function requestVerb(describe: Describe, node: number): "proposes" | "sends" | "" {
@@ -37,10 +41,15 @@ export function askForValue(app: App, node: number): void {
   const verb = requestVerb(describe, node);
   const start = `${describe.nodes[node]!.name} ${verb}`;
   const isCommand = verb === "sends";
+  const problemOf = (value: string): string => {
+    if (!value.trim()) return "Type something other than spaces.";
+    if (!isCommand && namesVariable(app, value))
+      return "This scenario has variables, so a name after $ would be read as one of them.";
+    return excess(value, LONGEST_VALUE);
+  };
   const field = html`<label>${start}
-    <input required autocomplete="off" autocapitalize="off" maxlength="60"
-      pattern=${isCommand ? ".*" : '[^"$]+'} title="A value cannot contain quotation marks or $."
-      .value=${isCommand ? "m9" : suggestedValue(app, node).replaceAll('"', "")}></label>`;
+    <input required autocomplete="off" autocapitalize="off" @input=${validated(problemOf)}
+      .value=${isCommand ? "m9" : typedValue(suggestedValue(app, node))}></label>`;
   ask(
     isCommand ? "Send a command" : "Propose a value",
     field,
@@ -49,11 +58,32 @@ export function askForValue(app: App, node: number): void {
   );
 }
 
+function namesVariable(app: App, value: string): boolean {
+  const { text, case: chosen } = app.run.state;
+  return /\$\{?\p{L}/u.test(value) && lastLine(text.split("\n"), chosen, "each") >= 0;
+}
+
+/** Says that a text is too long, if it is. The attribute `maxlength` would cut a pasted text. */
+function excess(text: string, longest: number): string {
+  const { length } = [...text];
+  return length > longest ? `Use at most ${longest} characters. This text has ${length}.` : "";
+}
+
+/** Returns a listener that keeps a form open while one of its fields has a problem. */
+function validated(problemOf: (text: string) => string): (e: Event) => void {
+  return (e) => {
+    const field = e.target as HTMLInputElement;
+    field.setCustomValidity(problemOf(field.value));
+  };
+}
+
 export function askForHeading(app: App): void {
   const fields = html`<label>Title
-      <input autocomplete="off" maxlength="120" .value=${app.heading.title}></label>
+      <input autocomplete="off" .value=${app.heading.title}
+        @input=${validated((text) => excess(text, LONGEST_TITLE))}></label>
     <label>What should a reader notice?
-      <textarea rows="3" maxlength="1000" .value=${app.heading.about}></textarea></label>`;
+      <textarea rows="5" .value=${app.heading.about}
+        @input=${validated((text) => excess(text, LONGEST_DESCRIPTION))}></textarea></label>`;
   ask("Describe this run", fields, "Save", ([title = "", about = ""]) =>
     enqueue(app, async () => {
       const { text, case: chosen, position } = app.run.state;

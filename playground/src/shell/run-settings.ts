@@ -14,9 +14,15 @@ import {
 import { isExercise } from "./exercise";
 import { isOpenEnded } from "./moves";
 
+/** Whether the settings of the run on screen can be changed on the page to read. */
+export function offersSettings(app: SettingsApp): boolean {
+  const hasSizes = app.experiment.current?.settings.sizes !== undefined;
+  return app.run.state.source === "text" && isOpenEnded(app) && !isExercise(app) && hasSizes;
+}
+
 export function runSettings(app: SettingsApp): TemplateResult | typeof nothing {
   const { experiment } = app;
-  if (!isOpenEnded(app) || isExercise(app) || !experiment.current?.settings.sizes) return nothing;
+  if (!offersSettings(app)) return nothing;
   // The `toggle` event comes too late: a frame that is drawn before it would undo the click.
   const toggle = (e: Event): void => {
     e.preventDefault();

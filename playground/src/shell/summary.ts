@@ -12,7 +12,7 @@ import { compareButton } from "../panels/compare";
 import { shownAnswer } from "../panels/counterexample";
 import { partitionButton } from "../panels/faults";
 import { nodesButton } from "../panels/nodes";
-import { hasOnlyErrors, withCodeSpans } from "../panels/placeholder";
+import { hasOnlyErrors, lineLink, withCodeSpans } from "../panels/placeholder";
 import { searchLine } from "../panels/search-results";
 import { settingsForm } from "../panels/settings-form";
 import { now } from "./caption";
@@ -28,7 +28,7 @@ function welcome(app: App): TemplateResult {
   const heading = app.store.state.reading ? app.heading : undefined;
   return html`<div class="welcome">
     <h1>${heading?.title || "Synod"}</h1>
-    <p class="about">${heading?.about || "Paxos that you can see, share and run."}</p>
+    <p class="about as-typed">${heading?.about || "Paxos that you can see, share and run."}</p>
     <p role="status">Loading the simulator…</p>
   </div>`;
 }
@@ -58,8 +58,8 @@ export function story(app: FullApp): TemplateResult {
     lesson
       ? lessonPage(app, lesson)
       : (level ??
-        html`${leaveButton(app)}${codeLabel(app)}<h1>${title}</h1>
-          ${about ? html`<p class="about">${about}</p>` : nothing}
+        html`${leaveButton(app)}${codeLabel(app)}<h1 class="as-typed">${title}</h1>
+          ${about ? html`<p class="about as-typed">${about}</p>` : nothing}
           ${pending ? noChange : html`${shelf}${relatives(app)}`}`)
   }
     ${lesson || level ? html`<p class="lesson-code">${codeLabel(app)}</p>` : nothing}
@@ -75,7 +75,7 @@ export function story(app: FullApp): TemplateResult {
     ${
       errors.length && tab !== "text" && !hasOnlyErrors(app)
         ? html`<p class="alarm" role="alert">
-            <b>Line ${errors[0]!.line}.</b> ${withCodeSpans(errors[0]!.text)}
+            ${lineLink(app, errors[0]!.line)} ${withCodeSpans(errors[0]!.text)}
             <button class="jump" @click=${() => app.show("text")}>Show the text</button>
           </p>`
         : nothing

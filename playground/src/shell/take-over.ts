@@ -9,7 +9,7 @@ import type { RunState } from "../state/run";
 import { narrowedStep } from "./postpone";
 
 /** Matches the lines in which the library describes its own run, or chooses its notation. */
-const CLAIM = /^(#|title|about|cites|words|case|note|expect|explore|open)( |$)/;
+const CLAIM = /^(#|title|about|cites|words|case|note|expect|explore|open)([ =]|$)/;
 
 /**
  * Returns a plain scenario with the steps that have run so far, and without any claim about them.
@@ -31,7 +31,7 @@ export async function stepsSoFar(
   const current = last < 0 ? -1 : trace.line(last) - 1;
   const kept = title ? [`title ${title}`] : [];
   for (const [n, line] of linesOfRun(lines, chosen)) {
-    const isHeading = /^(title|about) /.test(line);
+    const isHeading = /^(title|about)[ =]/.test(line);
     const hasRun = isAction(line) ? ran.has(n) : n <= current;
     if (!(isHeading || isSetup(line) || hasRun) || (title && CLAIM.test(line))) continue;
     const steps =

@@ -72,11 +72,12 @@ async function runPage(app: SettingsApp, fragment: string): Promise<WebPage> {
 
   const { title, about } = app.heading;
   const untitled = defaultHeading(app, false);
+  const lead = (about || untitled.about).split("\n");
   const { paragraphs, steps } = plainAccount(app);
   return {
     fragment,
     title: title || untitled.title,
-    explanation: [about || untitled.about, ...paragraphs, hasSearch(app) ? REPEATS_SEARCH : ""],
+    explanation: [...lead, ...paragraphs, hasSearch(app) ? REPEATS_SEARCH : ""],
     steps,
     picture: trace.count ? svgFile(await app.core.svg("", "The run over time", "")) : undefined,
   };

@@ -9,20 +9,13 @@ import { type Settings, twoValuesScenario } from "../model/settings";
 import type { Player } from "./player";
 import { startSearch } from "./question";
 import type { Session } from "./session";
-import type { Picture, Store } from "./store";
+import type { Store } from "./store";
+import { type Origin, type Place, WaysBack } from "./ways-back";
 
 /** The longest time that a failing run takes to play. */
 const PLAYED_SECONDS = 12;
 /** The limit of the search for two chosen values. It suffices for quorums of 2 among 5. */
 const TWO_VALUES_STATES = 200_000;
-
-/** The run from which the visitor asked. */
-export interface Place {
-  text: string;
-  view: View;
-  words: string;
-  picture: Picture | undefined;
-}
 
 /** How a run is shown once it has arrived. */
 export interface Showing {
@@ -34,20 +27,12 @@ export interface Showing {
   from?: Place;
 }
 
-interface Origin {
-  from: Place;
-  answer: string[];
-  /** The origin that the same counterexample had before, if the visitor has asked again from it. */
-  earlier?: Origin | undefined;
-}
-
 export class Counterexamples {
   /** Whether `worst` is searching. */
   prolongs = false;
   /** Set while a requested run has not arrived yet. */
   private awaited: { origin: Origin; start: Showing["start"] } | undefined;
-  /** By the text of the counterexample. */
-  private origins = new Map<string, Origin>();
+  private origins = new WaysBack();
   /** The texts of the run whose form of settings is unfolded again when the visitor returns. */
   private withOpenForm: (string | undefined)[] = [];
 

@@ -86,7 +86,7 @@ export function places(paths: Path[]): Place[] {
 
 /** Returns the page that a scenario belongs to, recognized by its `title` and `about` lines. */
 export function placeOf(paths: Path[], text: string): Place | undefined {
-  const head = /^title .*\nabout .*\n/.exec(text)?.[0];
+  const head = /^title[ =].*\nabout .*\n/.exec(text)?.[0];
   for (const path of head ? paths : []) {
     const found = place(
       path,

@@ -18,7 +18,7 @@ export function notationFor(
 
 /** Whether a scenario's description or notes use a symbol of its own notation, such as n_h. */
 function mentionsOwnSymbols({ kinds = [], rows, words: own }: Describe, text: string): boolean {
-  const prose = text.match(/\b(title|about|note) .*/g)?.join(" ") ?? "";
+  const prose = text.match(/\b(title|about|note)[ =].*/g)?.join(" ") ?? "";
   const used = new Set(prose.split(/\W+/));
   return [...kinds, ...rows].some(({ name, words }) => {
     const symbol = words?.[own] ?? name;

@@ -25,7 +25,7 @@ export function linesOf(text: string): string[] {
 /** Returns the lines that decide what happens in a run. */
 export function stepsOf(text: string): string[] {
   return linesOf(text)
-    .filter((line) => !/^(#|title|about|cites|note|expect|open|words|case)( |$)/.test(line))
+    .filter((line) => !/^(#|title|about|cites|note|expect|open|words|case)([ =]|$)/.test(line))
     .map((line) => line.split(" # ")[0]!.replace(REDUNDANT_OPTION, ""));
 }
 
@@ -95,7 +95,8 @@ export function trustedHeading(
   if (!isControl && stepsOf(text).join() === stepsOf(original.text).join())
     return { ...written, fromLibrary: true };
   const inherited = proseOf(original.text || text, "about");
-  const own = written.about.split(/(?<=\.) /).filter((sentence) => !inherited.includes(sentence));
+  const isOwn = (sentence: string) => !sentence.trim() || !inherited.includes(sentence);
+  const own = written.about.split(/(?<=\.) /).filter(isOwn);
   const hasOwnTitle = written.title && written.title !== original.title;
   return {
     title: hasOwnTitle ? written.title : `A variation of ${original.id}`,

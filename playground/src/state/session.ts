@@ -84,7 +84,7 @@ export class Session {
    */
   async begin(text: string, view: View = {}, entry?: Entry, words?: string): Promise<void> {
     // Dismiss the toast, because its Undo button refers to the previous run.
-    if (this.store.state.offers.length) this.store.set({ toast: "", offers: [] });
+    if (this.store.state.offers.length) this.dismissToast();
     this.run.set({
       ...this.recent.exchange(this.currentBranches(), text),
       open: entry?.id ?? "",
@@ -240,7 +240,7 @@ export class Session {
 
   private offerUndo(message: string): void {
     // The page to read lists its changes, and has an Undo button of its own.
-    if (this.store.state.reading) return this.store.set({ toast: "", offers: [] });
+    if (this.store.state.reading) return this.dismissToast();
     this.toast(message, UNDO_MS, [["Undo", () => void this.undo()]]);
   }
 
@@ -348,9 +348,7 @@ export class Session {
     if (text !== undefined) await this.edit(text);
   }
 
-  /**
-   * Requests a new layout if the row height, direction, notation or level of detail has changed.
-   */
+  /** Requests a new layout if the row height, direction, notation or detail has changed. */
   reshape(rowHeight: number, vertical: boolean): void {
     const { describe, words } = this.run.state;
     const own = this.ownWords || !describe || words === describe.words;
@@ -586,9 +584,13 @@ export class Session {
   toast(text: string, ms = 4000, offers: Offer[] = []): void {
     const number = ++this.toasts;
     this.store.set({ toast: text, offers });
-    const over = () => number === this.toasts && this.store.set({ toast: "", offers: [] });
+    const over = () => number === this.toasts && this.dismissToast();
     // Start the timer once the toast is drawn, which can be late in a busy or background tab.
     requestAnimationFrame(() => setTimeout(over, ms));
+  }
+
+  dismissToast(): void {
+    this.store.set({ toast: "", offers: [] });
   }
 }
 

@@ -105,6 +105,8 @@ export interface State {
   stateView: StateView;
   slot: number;
   editing: boolean;
+  /** The line to which the editor is about to move its cursor, or 0. */
+  lineToEdit: number;
   /** Whether the next drag in the diagram draws a partition. */
   drawsPartition: boolean;
   /** Whether the page is in presentation mode. See shell/stage.ts. */
@@ -144,6 +146,7 @@ const initial = (): State => ({
   stateView: "table",
   slot: 0,
   editing: false,
+  lineToEdit: 0,
   drawsPartition: false,
   staged: false,
   allRows: false,

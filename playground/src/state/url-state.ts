@@ -54,6 +54,8 @@ const MIN_INTERVAL_MS = 350;
 const RETRY_MS = 3000;
 /** How long a toast about a problem with a link stays on screen. */
 const PROBLEM_TOAST_MS = 15_000;
+/** How long a new run offers to return to the run that it has replaced. */
+const WAY_BACK_MS = 15_000;
 const FIRST_SCENARIO = "T-08";
 /** How many digits of the trace hash a link holds. */
 const DIGITS = 8;
@@ -91,6 +93,8 @@ export class Address {
    * just before that scenario was first written.
    */
   private held: { text: string; before: string } | undefined;
+  /** The fragment that the last write replaced. */
+  private replaced = "";
   private writtenAt = -Infinity;
   /** The fragment after the last write or `hashchange` event. */
   private seen = location.hash;
@@ -108,6 +112,10 @@ export class Address {
   private besideCluster = false;
   /** Returns the scenario for a copied link, which differs from the URL's for a changed lesson. */
   sharedText = (text: string): string => text;
+  /** Whether "Break a rule" can change the run on screen, instead of opening a new one. */
+  keepsRunForBreak = (): boolean => false;
+  /** Whether a new run that replaces the one on screen offers a way back to it. */
+  offersWayBack = (): boolean => false;
 
   constructor(
     private store: Store,
@@ -132,8 +140,10 @@ export class Address {
   /** Opens the URL that the user navigated to. The browser has already added its history entry. */
   private onHashChange(): void {
     this.written = location.hash;
+    this.replaced = "";
     this.held = undefined;
     this.pushNext = false;
+    this.session.dismissToast();
     clearTimeout(this.timer);
     document.body.dataset.address = "behind";
     if (followPlay())
@@ -150,15 +160,11 @@ export class Address {
     const isNamed = [NEW, BREAK, LIBRARY].includes(asked);
     const wasEditing = history.state === EDITING && !isNamed;
     if (isNamed) this.store.set({ showsSettings: asked === BREAK, drawer: asked === LIBRARY });
-    // Someone who has built a run wants to break a rule in that run.
-    if (
-      asked === BREAK &&
-      this.store.state.reading &&
-      this.store.run.originalText === EMPTY_RUN
-    ) {
+    if (asked === BREAK && this.keepsRunForBreak()) {
       this.lastState = []; // so that the run's address is written again
       return;
     }
+    const offersWayBack = (asked === NEW || asked === BREAK) && this.offersWayBack();
     // From the page to read, this address leads to the same run in the Workbench.
     if (asked === "#workbench" && this.store.state.reading)
       return this.store.set({ reading: false });
@@ -189,7 +195,9 @@ export class Address {
         this.openedLink = link;
         this.lessons.custom = undefined;
         const known = entryOf(this.store.state.library, link.text);
-        return await this.session.begin(link.text, link, known, words);
+        await this.session.begin(link.text, link, known, words);
+        if (offersWayBack && visit === this.visits) this.offerWayBack();
+        return;
       } catch (error) {
         if (visit !== this.visits) return;
         const reason = error instanceof Error ? error.message : String(error);
@@ -208,6 +216,16 @@ export class Address {
     // A phone shows only a small part of a diagram, but the whole cluster.
     if (innerWidth <= 700) this.store.set({ picture: "cluster" });
     await this.session.begin(text ?? WELCOME, {}, text ? entry : undefined, COURSE);
+  }
+
+  private offerWayBack(): void {
+    const back = (): void => {
+      // A second click must not go back any further.
+      if (!this.store.state.toast) return;
+      this.session.dismissToast();
+      history.back();
+    };
+    this.session.toast("This is a new run.", WAY_BACK_MS, [["Back to the previous run", back]]);
   }
 
   /** Applies a link's `view` option, and returns the notation that it names. */
@@ -334,10 +352,13 @@ export class Address {
   /** Saves the scenario for a reload that may happen before the URL has been updated. */
   save(): void {
     if (!this.held || this.store.run !== this.session.run) return;
-    const { text, position, pending, branches, branch } = this.session.run.state;
+    const { text, position, pending, playing, branches, branch } = this.session.run.state;
     // A reload uses the URL as it was when the reload began, even if it has changed since.
-    const outdated = text === this.held.text ? this.held.before : this.written;
-    if (!outdated) return;
+    const outdated = [text === this.held.text ? this.held.before : this.written].filter(Boolean);
+    // It can also lack the last move of the playhead. A lesson's address has no position.
+    const recent = playing || !this.isCurrent ? [this.replaced, this.written] : [this.replaced];
+    outdated.push(...recent.filter((fragment) => fragment.startsWith("#s=")));
+    if (!outdated.length) return;
     // While a requested run has not arrived yet, `position` still belongs to the previous run.
     const at = (pending ? (branches[branch]?.position ?? position) : position) - 1;
     const choices = readView(this.choices(this.store.state.staged ? STAGE : undefined));
@@ -483,6 +504,7 @@ export class Address {
       if (fragment !== this.written || mark !== history.state) {
         if (this.pushNext) history.pushState(mark, "", addressOf(fragment));
         else history.replaceState(mark, "", addressOf(fragment));
+        this.replaced = this.pushNext ? "" : this.written;
         this.written = fragment;
         this.seen = location.hash;
         this.writtenAt = performance.now();

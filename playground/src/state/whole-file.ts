@@ -43,7 +43,12 @@ export class WholeFile {
       .create(() => undefined)
       .runFile(text)
       .then(failuresIn, (error: Error) => [
-        { place: "", text: "", detail: `The other runs could not be checked: ${error.message}` },
+        {
+          place: "",
+          line: 0,
+          text: "",
+          detail: `The other runs could not be checked: ${error.message}`,
+        },
       ]);
     worker.terminate();
     if (worker !== this.worker) return;

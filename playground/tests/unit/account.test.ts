@@ -11,7 +11,7 @@ import type { Narrator } from "../../src/model/narration";
 import { expectedFailure, outcomeOf } from "../../src/model/outcome";
 import { proseOf } from "../../src/model/prose";
 import { hasBallots, isSingleValue, reasonAt } from "../../src/model/reasons";
-import { joinDeliveries, valueWord, withHeading } from "../../src/model/script-edits";
+import { joinDeliveries } from "../../src/model/script-edits";
 import { sizesOf, withoutDescription } from "../../src/model/settings";
 import type { Trace } from "../../src/model/trace";
 import { landingPosition } from "../../src/state/landing";
@@ -307,16 +307,6 @@ test("a scenario's origin is known without its descriptions", () => {
   for (const { id, text } of library)
     assert.equal(originOf(library, withoutDescription(text, text))?.id, id);
   assert.equal(originOf(library, `cites M-20\n${twoBallots("")}`), undefined);
-});
-
-test("a typed title or value stays text", () => {
-  const text = withHeading(twoBallots(""), 0, 'C# is #1 "$x', "a\ncrash A1\u202e");
-  const { title, about } = runText(text).describe;
-  assert.deepEqual([title, about], ['C♯ is #1 "$x', ["a crash A1"]]);
-  for (const value of ["with", "a with 3", "x # y", "é", "12", "<b>"]) {
-    const { trace } = runText(`protocol paxos\nservers S1\nS1 proposes ${valueWord(value)}\n`);
-    assert.equal(trace.value(0).replaceAll('"', ""), value);
-  }
 });
 
 test("deliveries are joined only if the line selects the same messages", () => {

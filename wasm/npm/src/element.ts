@@ -28,6 +28,7 @@ p { margin: 0; color: light-dark(#5d6470, #a3aab6) }
 a { color: light-dark(#0072b2, #4aa8e8) }
 svg { display: block }
 [part=title] { font-size: 16px; font-weight: 600; color: inherit }
+[part=title], [part=about] { white-space: pre-wrap }
 [part=caption], [part=result], [part=error], [part=loading] { padding: 12px 20px }
 [part=diagram] { overflow: auto; max-height: 64rem; outline-offset: -2px }
 [part=result] { border-top: inherit }
