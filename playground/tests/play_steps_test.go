@@ -271,6 +271,7 @@ func TestOldLinkThatWipesEveryDiskReportsTheLostWrites(t *testing.T) {
 		"at 12000ms try crash S1..S5\nat 14000ms try restart S1..S5\nuntil 40000ms\n"))
 	p.awaitText(".ending .says", "2 confirmed writes are lost.")
 	require.Equal(t, "A confirmed write was lost", p.text(".guarantees .broken"))
+	require.NotContains(t, p.text(".ending"), noCopyLeft, "no disk was damaged")
 	p.replayWithSafeguard("restart S1..S5")
 }
 
@@ -284,5 +285,45 @@ func TestDisagreeingLogsAreInSightHoweverLongTheyAre(t *testing.T) {
 		p.awaitText(".evidence .disputed.chosen", "x=1")
 		require.Len(t, p.texts(".cluster-view .cell.disputed"), 5)
 		p.requireEvidenceInSight()
+	}
+}
+
+// damageDisks damages the disks of a paused cluster, one after the other.
+func (p playTab) damageDisks(servers ...string) {
+	p.t.Helper()
+	for _, name := range servers {
+		p.choose(name, "Damage its disk")
+	}
+	p.wait(failedEndingJS)
+}
+
+const noCopyLeft = "no safeguard can save a write without a copy"
+
+func TestWriteWhoseEveryCopyIsDamagedIsNotBlamedOnTheSafeguard(t *testing.T) {
+	t.Parallel()
+	p := pausedPlay(t, smallPhone)
+	p.startStep("Lose a confirmed write")
+	p.damageDisks("S3", "S2", "S1")
+	require.NotContains(t, p.text(".ending"), "A real server admits the loss")
+	require.Contains(t, p.text(".ending"), noCopyLeft)
+
+	p.tap(playControl("Replay with the safeguard"))
+	p.savedText("(safeguard restored)")
+	p.tap(playControl("Skip to the end") + " ?? " + failedEndingJS)
+	p.awaitText(".ending .says", "The safeguard cannot help.")
+	require.Contains(t, p.text(".ending"), noCopyLeft)
+	p.chooseStep("Damage a disk")
+	require.Empty(t, p.texts(".segments .won"))
+}
+
+func TestDamageToEveryDiskIsExplainedInAnyStep(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	for _, step := range []string{"Damage a disk", "Make the logs disagree", "Read a stale value"} {
+		p := pausedPlay(t, desktop)
+		p.startStep(step)
+		p.damageDisks("S1", "S2", "S3", "S4", "S5")
+		require.Contains(t, p.text(".ending"), noCopyLeft, step)
+		require.Empty(t, p.text(".lesson-learned"), step)
 	}
 }

@@ -93,6 +93,8 @@ export interface Finding {
   slot: number;
   /** The name of the server that gave a stale answer, if that is the result. */
   staleServer?: string;
+  /** Whether the result is a write whose every copy was damaged, which no safeguard prevents. */
+  destroyed?: boolean;
   facts: { at: number; headline: string; text: string }[];
 }
 

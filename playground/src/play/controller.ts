@@ -131,6 +131,12 @@ export class Controller {
     return this.run.rewound ? undefined : this.run.conflict;
   }
 
+  /** The conflict at the playhead, if the missing safeguard is its cause. */
+  get exploit(): Finding | undefined {
+    const { conflict, missing } = this;
+    return missing && !conflict?.destroyed ? conflict : undefined;
+  }
+
   /** The fault of this step, once the cluster has survived it. */
   get survival(): Finding | undefined {
     const { survives } = this.step;
@@ -380,7 +386,7 @@ export class Controller {
 
   private changed(): void {
     const { frame } = this.run;
-    const result = this.missing ? this.conflict : this.survival;
+    const result = this.missing ? this.exploit : this.survival;
     // The Back button, and a tab that the browser has discarded, return to the address.
     if (result && this.playing && !this.hadResult) this.address.saveSoon();
     this.hadResult = result !== undefined;

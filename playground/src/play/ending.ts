@@ -3,28 +3,32 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Finding, Frame } from "../engine/frame";
 import { visitorOf } from "./actions";
+import { causeOfFailure } from "./cause";
 import type { Controller } from "./controller";
 import { guaranteeList } from "./guarantees";
 import { evidenceTable } from "./log-table";
+import { restoredIn } from "./safeguards";
 import { openShare } from "./share";
 import { steps } from "./steps";
 
 export function ending(play: Controller, frame: Frame): TemplateResult | undefined {
   const { conflict, result, step } = play;
   if (!result) return undefined;
+  const reason = causeOfFailure(play);
   const lesson = html`<p class="lesson-learned">
     ${step.lesson} <b>${remark(play, frame)}</b>
   </p>`;
   // A failure that needed no missing safeguard has nothing to do with the step's lesson.
   return html`<div class="ending ${conflict ? "failed" : ""}" tabindex="-1">
     <p class="says" role="alert" .textContent=${headline(play)}></p>
-    ${facts(conflict ?? play.survival)} ${explanation(conflict, step.excuse)}
+    ${facts(conflict ?? play.survival)} ${reason ? html`<p class="explanation">${reason}</p>` : nothing}
     ${evidenceTable(frame, play.replayed ? play.brokenSlot : 0)} ${guaranteeList(frame)}
-    ${conflict && !play.missing ? nothing : lesson} ${offers(play)}
+    ${conflict && !play.exploit ? nothing : lesson} ${offers(play)}
   </div>`;
 }
 
 function headline({ conflict, result, run, shared, survival }: Controller): string {
+  if (conflict && restoredIn(run.script)) return `The safeguard cannot help. ${result}`;
   if (conflict) return shared ? result : `You broke it. ${result}`;
   // After a further action, the result may contradict the picture.
   const since = survival?.facts.at(-1)?.at ?? Infinity;
@@ -44,13 +48,6 @@ function facts(finding: Finding | undefined): TemplateResult {
       </p>`,
     )}
   </div>`;
-}
-
-/** Says why an answer was stale, which the logs alone do not show. */
-function explanation(conflict: Finding | undefined, excuse = "") {
-  const server = conflict?.staleServer;
-  if (!server) return nothing;
-  return html`<p class="explanation">${server} answered from its own outdated copy. ${excuse}</p>`;
 }
 
 /** Returns the sentence that follows the lesson of a step in which nothing has failed. */

@@ -8,6 +8,7 @@ import type { Offer } from "../state/store";
 import { SAVE_PAGE, shareLink } from "../ui/clipboard";
 import { menuView } from "../ui/menu";
 import { PROBLEM, story } from "./brief";
+import { causeOfFailure } from "./cause";
 import type { Controller } from "./controller";
 
 const TITLE = "Synod cluster";
@@ -82,10 +83,11 @@ function pause(play: Controller): () => void {
   };
 }
 
-function currentCaption({ run, conflict }: Controller): Caption {
+function currentCaption(play: Controller): Caption {
+  const { run, conflict } = play;
   if (!conflict) return run.frame ?? { sentence: "" };
   const facts = conflict.facts.map(({ headline, text }) => `“${headline}”: ${text}`);
-  return { sentence: conflict.title, detail: facts.join(" ") };
+  return { sentence: conflict.title, detail: [...facts, causeOfFailure(play)].join(" ").trim() };
 }
 
 function footage(play: Controller): Footage {

@@ -5,8 +5,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
 )
+
+// corruptionNote begins the simulator's note that it has damaged a disk.
+const corruptionNote = "disk corrupts "
 
 // lossKind says what a server knows about a slot whose value its damaged disk has lost.
 type lossKind uint8
@@ -41,6 +45,21 @@ func (n *nodeState) hasLostEntries() bool {
 // hasSoundDisk reports whether a node is certain to restart with the log that it has now.
 func (n *nodeState) hasSoundDisk() bool { return !n.lostWrites && !n.diskBlank && !n.diskDamaged }
 
+// isEveryCopyDamaged reports whether each server that has stored a value has had its disk damaged
+// since. Otherwise a correct server would still have the value, so its loss has another cause.
+func (t *Timeline) isEveryCopyDamaged(s *clusterState, v trace.Value) bool {
+	var holders check.Set
+	for i := range s.nextRecord {
+		switch r := &t.trace.Records[i]; {
+		case (r.Kind == trace.Accept || r.Kind == trace.Chosen) && r.Value == v:
+			holders = holders.With(r.Node)
+		case r.Kind == trace.Note && strings.HasPrefix(t.trace.Names.Text(r.Note), corruptionNote):
+			holders = holders.Without(r.Node)
+		}
+	}
+	return holders == 0
+}
+
 // applyDamageNote applies a note of the simulator or of a server, if it is about a damaged disk.
 func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
 	if number, ok := strings.CutPrefix(note, "has its log up to slot "); ok {
@@ -48,7 +67,7 @@ func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
 		t.markChosenUpTo(s, n, min(slot, maxSlot))
 	}
 	n.diskDamaged = (n.diskDamaged && note != "has repaired its disk") ||
-		strings.HasPrefix(note, "disk corrupts ")
+		strings.HasPrefix(note, corruptionNote)
 	if number, ok := strings.CutPrefix(note, "has lost its vote in slot "); ok {
 		slot, _ := strconv.ParseInt(number, 10, 64)
 		if c := n.entryAt(min(slot, maxSlot)); c != nil {

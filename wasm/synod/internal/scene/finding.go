@@ -15,6 +15,7 @@ type finding struct {
 	facts         []fact // the earlier one first
 	slot          int64  // the slot in which the logs show it, or 0
 	staleServer   string // the server that gave a stale answer, if that is the failure
+	isDestroyed   bool   // the failure is a write whose every copy was on a disk that was damaged
 }
 
 // A fact is an event, in a few words and in a sentence.
@@ -35,6 +36,7 @@ func (t *Timeline) writeFindingJSON(w *jsonWriter, s *clusterState, name string,
 	w.String("title", f.title)
 	w.Int("slot", f.slot)
 	w.writeStringIfNotEmpty("staleServer", f.staleServer)
+	w.writeBoolIfTrue("destroyed", f.isDestroyed)
 	w.Open("facts", '[')
 	for _, x := range f.facts {
 		w.Open("", '{')

@@ -97,6 +97,10 @@ func (t *Timeline) checkDurability(s *clusterState) {
 		title:  "A confirmed write is lost.",
 		detail: "No server has " + facts[0].headline + " any more.",
 	}
+	for _, slot := range lost {
+		write := t.trace.Records[t.confirmations[slot]].Value
+		f.isDestroyed = f.isDestroyed || t.isEveryCopyDamaged(s, write)
+	}
 	if len(lost) > 1 {
 		f.title = strconv.Itoa(len(lost)) + " confirmed writes are lost."
 	}
