@@ -26,6 +26,7 @@ import { isSearchAlone } from "./panels/search-results";
 import { now } from "./shell/caption";
 import { clusterPicture, pictureChoice } from "./shell/cluster-picture";
 import { openExercisesAtTheirEnd } from "./shell/exercise";
+import { recordSolvedExercises } from "./shell/exercise-parts";
 import { checkOtherRuns, failuresOf } from "./shell/expectations";
 import { addCluster, addFeatures, type FullApp, liveViews } from "./shell/features";
 import { header } from "./shell/header";
@@ -505,6 +506,7 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   listenHeaderLinks(app, element("top"));
   listenDrops(app);
   openExercisesAtTheirEnd(app);
+  recordSolvedExercises(app);
   checkOtherRuns(app);
   // Only the original's text shows how a shared run was changed. Without it, the page says less.
   once(() => store.state.reading && /^cites /m.test(session.text), fetchTexts);

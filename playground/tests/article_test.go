@@ -175,6 +175,19 @@ func TestTouchedFigureRunsInPlaceAndCanBeChangedAndShared(t *testing.T) {
 	p.wait("!" + element("iframe, .live"))
 }
 
+func TestPlayingAFigureLeavesTheReadersPlaceInTheCourseAlone(t *testing.T) {
+	t.Parallel()
+	p := openArticle(t, desktop)
+	p.preferReducedMotion()
+	p.runFigure(desktop, "#one-server .result")
+	p.wait(inFigure(element("#nodes .stopped") + ` && document.body.dataset.address === "current"`))
+
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(address+"/#learn")))
+	p.wait(element(".lesson h1"))
+	require.Equal(t, firstLesson(t).Title, p.text(".lesson h1"))
+	require.Empty(t, p.text(".contents .finished"))
+}
+
 func TestEveryStillShowsWhatItsLiveFigureShows(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

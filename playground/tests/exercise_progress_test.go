@@ -125,3 +125,61 @@ func TestLearnOffersTheExercisesOfTheGuideAndLeadsFromOneToTheNext(t *testing.T)
 	p.awaitText("h1", "A vote is not a decision")
 	p.wait(fullyVisible("h1") + " && " + fullyVisible(".next-moves .next"))
 }
+
+func TestListsTickASolvedExerciseAndReopenItsAnswer(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, desktop, "#B-14")
+	p.clickOn(element(".library-button"))
+	p.wait(`document.activeElement.matches(".find input")`)
+	p.typeText("exercises")
+	p.awaitText(".found", "A majority is enough")
+	p.clickOn(element(".found .entry"))
+	p.awaitText("h1", "A majority is enough")
+	p.awaitChange()
+	next := element(".next-moves .next")
+	p.change(desktop, next, next, next, next)
+	p.awaitText(".found li", "✓")
+	answer := p.currentFragment()
+
+	p.do(`location.hash = "#learn"`)
+	p.wait(element(".exercises"))
+	p.reload()
+	p.clickOn(element(".exercises summary"))
+	require.Equal(t, 1, strings.Count(p.text(".exercises"), "✓"))
+	p.clickOn(element(".exercises .entry"))
+	p.awaitText(".tally", "Solved")
+	p.change(desktop, startAgain)
+	require.NotContains(t, p.text(".tally"), "Solved")
+
+	teacher := openShared(t, desktop, answer)
+	teacher.awaitText(".tally", "Solved")
+	teacher.do("")
+	require.Contains(t, teacher.text("#library"), "A majority is enough")
+	require.NotContains(t, teacher.text("#library"), "✓")
+}
+
+func TestWipedProposerIsOfferedOnlyIfItCanPropose(t *testing.T) {
+	t.Parallel()
+	for protocol, proposes := range map[string]bool{"paxos": false, "textbook wiped=votes": true} {
+		p := openShared(t, desktop, linkOf(t, []byte("protocol "+protocol+"\nproposers P1 P2\n"+
+			"acceptors A1 A2 A3\nschedule by-hand\nwipe P1\nrestart P1\nexpect chosen tea\n")))
+		p.wait(namedButton("P2 proposes milk"))
+		require.Equal(t, proposes, eval[bool](p, "!!"+namedButton("P1 proposes tea")), protocol)
+		p.tap(desktop, discJS("P1"))
+		p.wait(menuEntry("Crash"))
+		require.Equal(t, proposes, strings.Contains(p.text(".menu"), "Propose"), protocol)
+		require.NotContains(t, p.text(".menu"), "lead")
+	}
+}
+
+func TestDoubleClickOnAProposalStartsOneBallot(t *testing.T) {
+	t.Parallel()
+	p := openShared(t, desktop, linkOf(t, []byte(twoValuesTask)))
+	place := p.middleOf(namedButton("P1 proposes tea"))
+	for count := range 2 {
+		require.NoError(t, chromedp.Do(p.ctx,
+			chromedp.MouseClickXY(place[0], place[1], chromedp.ClickCount(count+1))))
+		p.awaitChange()
+	}
+	require.Equal(t, 1, eval[int](p, `document.querySelectorAll(".delivery").length`))
+}

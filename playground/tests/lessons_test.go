@@ -56,6 +56,19 @@ func TestFirstLessonCanBeCompletedOnAFirstVisit(t *testing.T) {
 	}
 }
 
+func TestWrongPredictionIsExplainedInSightOnAPhone(t *testing.T) {
+	t.Parallel()
+	for _, v := range []viewport{phone, shortPhone} {
+		p := open(t, v, "#learn")
+		p.preferReducedMotion()
+		p.tap(v, answerOption(0))
+		p.completeTask(v, "Deliver now")
+		p.settle()
+		require.Contains(t, p.text(".answer-wrong p"), "No.")
+		require.True(t, eval[bool](p, "!!"+fullyVisible(".answer-wrong p")), v)
+	}
+}
+
 func TestLessonPlaybackStopsAtTheEventThatItExplains(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

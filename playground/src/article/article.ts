@@ -2,7 +2,7 @@
 // lesson, so the text never moves, and the core is fetched only on request.
 
 import { applyTheme, otherTheme, savedTheme } from "../diagram/theme";
-import { FIGURE_CLOSED, FIGURE_READY, FRAME_PREFIX } from "../learn/figure-frame";
+import { FIGURE_CLOSED, FIGURE_READY, FRAME_PREFIX } from "../state/figure-frame";
 
 let theme = savedTheme();
 applyTheme(theme);

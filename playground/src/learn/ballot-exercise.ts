@@ -5,10 +5,10 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { keyed } from "lit-html/directives/keyed.js";
 import type { App } from "../app";
 import type { Cores } from "../engine/cores";
+import { isFigure } from "../state/figure-frame";
 import { Attempt, MAX_BALLOT, type Step } from "./ballot-attempt";
 import { simulator } from "./ballot-observe";
 import { generate, ownerOf, VALUES } from "./ballot-situation";
-import { isFigure } from "./figure-frame";
 
 type Decision = () => void | Promise<void>;
 

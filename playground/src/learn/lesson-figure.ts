@@ -3,8 +3,8 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Page } from "../state/course";
+import { FIGURE_CLOSED, FIGURE_READY, FRAME_PREFIX } from "../state/figure-frame";
 import { ballotExercise } from "./ballot-page";
-import { FIGURE_CLOSED, FIGURE_READY, FRAME_PREFIX } from "./figure-frame";
 import { move, startOver } from "./lesson-page";
 import { marked } from "./markup";
 

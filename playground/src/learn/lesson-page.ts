@@ -6,11 +6,11 @@ import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { type Answer, inCourse, type Page, type Place } from "../state/course";
+import { isFigure } from "../state/figure-frame";
 import { icon } from "../ui/icons";
 import { ballotExercise } from "./ballot-page";
 import { contents, showOtherPaths } from "./contents";
 import { exerciseList } from "./exercises";
-import { isFigure } from "./figure-frame";
 import { marked, paragraphs } from "./markup";
 
 export function lessonPage(app: App, here: Place): TemplateResult {
@@ -52,7 +52,7 @@ export function question(app: App, page: Page): TemplateResult | typeof nothing 
       @click=${(e: Event) => reveal((e.currentTarget as Element).nextElementSibling!)}>
       <i>${question.prediction ? "Predict" : "Your move"}</i> ${marked(question.text)}
     </p>
-    <ul class="answers" aria-labelledby="question">
+    <ul class="answers ${question.prediction ? "predictions" : ""}" aria-labelledby="question">
       ${question.answers.map((a) => answer(app, a, question.prediction))}
     </ul>`;
 }
@@ -112,10 +112,24 @@ export function startOver({ lessons }: App, page: Page): void {
 }
 
 export function conclusion(page: Page): TemplateResult {
-  return html`<div class="so prose" ${ref(reveal)}>
+  return html`<div class="so prose" ${ref(revealOutcome)}>
     <p class="goal"><span class="tick">${icon("holds")}</span><span>${marked(page.goal)}</span></p>
     ${page.so ? paragraphs(page.so) : nothing}
   </div>`;
+}
+
+/**
+ * Scrolls to a page's conclusion. A wrong prediction is marked at the same moment, and its
+ * explanation takes priority if there is no space for both.
+ */
+function revealOutcome(conclusion: Element | undefined): void {
+  reveal(conclusion);
+  queueMicrotask(() => {
+    const mistake = conclusion?.closest(".lesson")?.querySelector(".predictions .answer-wrong");
+    if (!mistake) return;
+    reveal(mistake);
+    reveal(mistake.querySelector("p")!);
+  });
 }
 
 /** Scrolls a newly opened page to its top. */

@@ -6,7 +6,7 @@ import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import type { Page, Place } from "../state/course";
-import { isFigure } from "./figure-frame";
+import { isFigure } from "../state/figure-frame";
 import { lessonFigure } from "./lesson-figure";
 import { conclusion, heading, move, question } from "./lesson-page";
 import { type Step, stepLesson, stepOf } from "./lesson-steps";

@@ -3,7 +3,7 @@
 
 import type { App } from "../app";
 import { move } from "../model/navigation";
-import { isFigure } from "./figure-frame";
+import { isFigure } from "../state/figure-frame";
 
 export type Step = "question" | "move" | "event" | "conclusion";
 

@@ -3,8 +3,8 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { isFigure } from "../state/figure-frame";
 import type { Entry } from "../state/store";
-import { isFigure } from "./figure-frame";
 
 /**
  * Shows the open scenario's position among the library scenarios from the same paper or lecture,

@@ -70,10 +70,14 @@ export function laterRejections(narrator: Narrator, i: number): string {
   return ` ${listOf(others)} ${others.length > 1 ? "refuse" : "refuses"} it too.`;
 }
 
-/** Whether the node of event i stays out of all ballots, because it has lost its disk. */
-function abstains({ trace, describe }: Narrator, i: number): boolean {
-  const wasWiped = wipesOf.find(trace, trace.node(i), i).length > 0;
+/** Whether a node stays out of all ballots after `position` events, because it lost its disk. */
+export function staysOut({ trace, describe }: Narrator, node: number, position: number): boolean {
+  const wasWiped = wipesOf.find(trace, node, position).length > 0;
   return wasWiped && hasBallots(describe) && describe.code!.options.wiped !== "votes";
+}
+
+function abstains(narrator: Narrator, i: number): boolean {
+  return staysOut(narrator, narrator.trace.node(i), i);
 }
 
 /** Whether event i delivers a request to an acceptor that no longer answers. */

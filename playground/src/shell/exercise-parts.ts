@@ -2,7 +2,7 @@
 
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { exerciseAfter, openExercise } from "../learn/exercises";
+import { exerciseAfter, exerciseOf, openExercise, savedAnswers } from "../learn/exercises";
 import { hasAnswer } from "../model/answer";
 import { isExercise, isSolved, isWipeForbidden } from "./exercise";
 import { progress } from "./expectations";
@@ -41,9 +41,25 @@ export function wipeNotice(app: App): Part {
 }
 
 export function nextExercise(app: App): Part {
-  const next = isSolved(app) && exerciseAfter(app.heading.title);
+  const next = isSolved(app) && exerciseAfter(app.run.state.text);
   if (!next) return nothing;
   return html`<button class="act" @click=${() => openExercise(app, next)}>Next exercise</button>`;
+}
+
+/** Records each exercise of the guide that the visitor solves, for the ticks in its lists. */
+export function recordSolvedExercises(app: App): void {
+  const { progress: finished } = app.lessons;
+  let checked = "";
+  app.store.onFrame(() => {
+    const { text, branch } = app.run.state;
+    if (text === checked || !app.run.isSettled || !isSolved(app)) return;
+    checked = text;
+    const exercise = exerciseOf(text);
+    // A teacher also opens the answers of other people.
+    if (!exercise || !(branch > 0 || savedAnswers(exercise).includes(text))) return;
+    finished.finish(exercise.id);
+    app.store.changed();
+  });
 }
 
 /** The least height that stays in sight. It fits a row of proposals and a row of deliveries. */

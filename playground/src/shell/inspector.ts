@@ -6,6 +6,7 @@ import type { App } from "../app";
 import { Deed, KIND_NAMES, Kind, NO_NODE } from "../engine/core.gen";
 import { type Narrator, number, time } from "../model/narration";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
+import { staysOut } from "../model/setbacks";
 import type { Trace } from "../model/trace";
 import { accountOf } from "../model/trace-account";
 import { eventsOfValue, focusSection, follow } from "../panels/causes";
@@ -15,6 +16,7 @@ import { failures, successes } from "../panels/properties";
 import { searches } from "../panels/search-figures";
 import { asksAboutSettings, type SettingsApp } from "../panels/settings-form";
 import { nodeStates } from "../panels/state-tables";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { actOnMessage } from "./moves";
 import { requestVerb } from "./run-forms";
 
@@ -216,6 +218,7 @@ function hideButton(app: App, n: number): TemplateResult | typeof nothing {
 function nodeActions(app: App, n: number, how: string): TemplateResult {
   const { position, describe } = app.run.state;
   const act = (deed: Deed) => void app.session.act(deed, position - 1, n);
+  const takesPart = !staysOut(app.run.narrator!, n, position);
   return html`<div class="actions">
       ${
         how === "down"
@@ -229,13 +232,13 @@ function nodeActions(app: App, n: number, how: string): TemplateResult {
                   )
             }
             ${
-              describe!.nodes[n]!.leads
+              describe!.nodes[n]!.leads && takesPart
                 ? action("Lead", "Make this node try to become the leader", () => act(Deed.Lead))
                 : nothing
             }`
       }
     </div>
-    ${command(app, n)}
+    ${takesPart ? command(app, n) : nothing}
     <details class="more">
       <summary>Network, disk and clock faults</summary>
       <div class="actions">
@@ -260,7 +263,8 @@ function command(app: App, n: number): TemplateResult | typeof nothing {
     e.preventDefault();
     const field = (e.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement;
     const what = field.value.trim();
-    if (what) void app.session.write(`${name} ${verb} ${what}`, Math.max(0, position - 1));
+    const write = () => app.session.write(`${name} ${verb} ${what}`, Math.max(0, position - 1));
+    if (what) oncePerDoubleClick(write)();
   };
   return html`<form class="command" @submit=${send}>
     <input

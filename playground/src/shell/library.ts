@@ -4,6 +4,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { guard } from "lit-html/directives/guard.js";
 import { newButton } from "../editor/templates";
+import { EXERCISES, openExercise, solvedTick } from "../learn/exercises";
 import { openLevel } from "../learn/game";
 import { find, type Item, isLesson, type Results, snippet } from "../learn/library-search";
 import { pathList } from "../learn/path-list";
@@ -20,13 +21,15 @@ export function library(app: FullApp): TemplateResult {
   const searching = searchText.trim() !== "";
   // The list is long, and does not depend on the playhead.
   const open = [app.run.state.open, app.lessons.here?.page];
-  const list = guard([all, all[0]?.text, searchText, libraryDocument, ...open], () => [
+  const solved = EXERCISES.map(({ id }) => app.lessons.progress.hasSolved(id));
+  const list = guard([all, all[0]?.text, searchText, libraryDocument, ...open, ...solved], () => [
     documentFilter(app),
     scenarios(app, search(app)),
   ]);
   const game = html`<button class="entry challenge" @click=${() => openGame(app)}>
     <b>Break it</b><span>A game: twelve wrong rules, and Paxos</span>
   </button>`;
+  const exercises = html`<nav aria-label="Exercises">${topic(app, "Exercises", EXERCISES)}</nav>`;
   return html`<div class="find">
       <input
         type="search"
@@ -47,7 +50,7 @@ export function library(app: FullApp): TemplateResult {
     </div>
     ${searching ? nothing : myRuns(app)}
     <nav aria-label="Scenarios">${list}</nav>
-    ${searching ? nothing : [game, pathList(app)]}`;
+    ${searching ? nothing : [exercises, game, pathList(app)]}`;
 }
 
 /**
@@ -62,9 +65,9 @@ function filtered(app: FullApp): Entry[] {
 /** The results for the search field, or undefined if it is empty. */
 function search(app: FullApp): Results | undefined {
   const { searchText, libraryDocument, paths } = app.store.state;
-  // The lessons belong to no paper or lecture.
-  const lessons = libraryDocument ? [] : places(paths);
-  return searchText.trim() ? find([...filtered(app), ...lessons], searchText) : undefined;
+  // The lessons and the exercises belong to no paper or lecture.
+  const others = libraryDocument ? [] : [...places(paths), ...EXERCISES];
+  return searchText.trim() ? find([...filtered(app), ...others], searchText) : undefined;
 }
 
 function openBest(app: FullApp): void {
@@ -73,9 +76,10 @@ function openBest(app: FullApp): void {
 }
 
 function openItem(app: FullApp, found: Item): void {
-  if (!isLesson(found)) return app.openEntry(found);
+  if (!isLesson(found) && !EXERCISES.includes(found)) return app.openEntry(found);
   if (overlaid()) app.openDrawer(false);
-  app.lessons.open(found);
+  if (isLesson(found)) app.lessons.open(found);
+  else openExercise(app, found);
 }
 
 function openGame(app: FullApp): void {
@@ -149,15 +153,16 @@ function section(app: FullApp, heading: string, entries: Entry[]): TemplateResul
 function item(app: FullApp, e: Item): TemplateResult {
   const [label, title, current] = isLesson(e)
     ? ["Lesson", e.page.title, e.page === app.lessons.here?.page]
-    : [e.id, e.title, e.id === app.run.state.open];
+    : [EXERCISES.includes(e) ? `Ex. ${e.rank + 1}` : e.id, e.title, e.id === app.run.state.open];
   const reason = isLesson(e) ? snippet(e, app.store.state.searchText) : "";
+  const tick = isLesson(e) ? nothing : solvedTick(app, e);
   return html`<li>
     <button
       class="entry"
       aria-current=${current ? "page" : nothing}
       @click=${() => openItem(app, e)}
     >
-      <b>${label}</b><span>${title}</span>${reason ? html`<small>${reason}</small>` : nothing}
+      <b>${label}</b><span>${title}${tick}</span>${reason ? html`<small>${reason}</small>` : nothing}
     </button>
   </li>`;
 }

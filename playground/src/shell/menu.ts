@@ -7,6 +7,7 @@ import { Deed } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
 import { type GameApp, nodeMoves } from "../learn/game";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
+import { staysOut } from "../model/setbacks";
 import { isolationItems, linkItems } from "../panels/faults";
 import type { Menu } from "../state/store";
 import { menuView } from "../ui/menu";
@@ -117,10 +118,14 @@ function nodeItems(app: GameApp, node: number): Offer | undefined {
     return moves.length ? { title: () => narrator.title(node), items: moves } : undefined;
   const act = (deed: Deed) => () => actOnNode(app, deed, node);
   const how = condition(trace, position, node);
-  const verb = app.store.state.reading && how === "up" && requestVerb(describe, node);
+  const takesPart = !staysOut(narrator, node, position);
+  const verb =
+    app.store.state.reading && how === "up" && takesPart && requestVerb(describe, node);
   // A proposer leads by proposing.
   const lead: [string, () => void][] =
-    describe.nodes[node].leads && !verb ? [["Make this node lead", act(Deed.Lead)]] : [];
+    describe.nodes[node].leads && takesPart && !verb
+      ? [["Make this node lead", act(Deed.Lead)]]
+      : [];
   const wipe: [string, () => void][] = isWipeForbidden(app)
     ? []
     : [["Crash and wipe the disk", act(Deed.Wipe)]];

@@ -6,6 +6,7 @@ import { lastLine } from "../model/add-node";
 import { type Group, type Message, waitingGroups } from "../model/deliveries";
 import { condition } from "../model/navigation";
 import { listOf } from "../model/reasons";
+import { staysOut } from "../model/setbacks";
 import { hasSlowDisks, unsyncedNodes } from "../model/slow-disks";
 import type { SettingsApp } from "../panels/settings-form";
 import { oncePerDoubleClick } from "../ui/double-click";
@@ -209,13 +210,15 @@ function chip(
 
 function proposalButtons(app: App, isNext: boolean): TemplateResult[] {
   const { describe, trace } = app.run.state;
-  const proposers = [...describe!.nodes.keys()].filter(
-    (n) => requestVerb(describe!, n) === "proposes" && condition(trace, trace.count, n) === "up",
-  );
+  const canPropose = (n: number) =>
+    requestVerb(describe!, n) === "proposes" &&
+    condition(trace, trace.count, n) === "up" &&
+    !staysOut(app.run.narrator!, n, trace.count);
+  const proposers = [...describe!.nodes.keys()].filter(canPropose);
   return proposers.map((n, i) => {
     const step = `${describe!.nodes[n]!.name} proposes ${suggestedValue(app, n)}`;
     return html`<button class="act ${isNext && i === 0 ? "next" : ""}"
-      @click=${() => propose(app, step)}>${step}</button>`;
+      @click=${oncePerDoubleClick(() => propose(app, step))}>${step}</button>`;
   });
 }
 

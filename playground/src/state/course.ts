@@ -3,6 +3,7 @@
 
 import type { Fault } from "../engine/abi";
 import { fetchFile } from "../engine/site";
+import { isFigure } from "./figure-frame";
 
 export interface Answer {
   text: string;
@@ -100,7 +101,7 @@ export function placeOf(paths: Path[], text: string): Place | undefined {
 const FINISHED_KEY = "synod-met";
 const LAST_PAGE_KEY = "synod-page";
 
-/** The pages that the learner has finished, and the one that was open last. */
+/** The pages and exercises that the learner has finished, and the page that was open last. */
 export class Progress {
   private met = new Set(recall(FINISHED_KEY).split(" ").filter(Boolean));
 
@@ -118,13 +119,17 @@ export class Progress {
   }
 
   add(at: Place): void {
-    if (!inCourse(at)) return;
+    if (inCourse(at)) this.finish(address(at));
+  }
+
+  hasSolved(exercise: string): boolean {
+    return this.met.has(exercise);
+  }
+
+  /** Records the address of a finished page, or the id of a solved exercise. */
+  finish(name: string): void {
     // Another tab may have added pages since this one was opened.
-    this.met = new Set([
-      ...this.met,
-      ...recall(FINISHED_KEY).split(" ").filter(Boolean),
-      address(at),
-    ]);
+    this.met = new Set([...this.met, ...recall(FINISHED_KEY).split(" ").filter(Boolean), name]);
     remember(FINISHED_KEY, [...this.met].join(" "));
   }
 
@@ -149,6 +154,8 @@ function recall(key: string): string {
 }
 
 function remember(key: string, what: string): void {
+  // A figure of the article plays a page of the course, but its reader is not taking the course.
+  if (isFigure()) return;
   try {
     if (localStorage.getItem(key) !== what) localStorage.setItem(key, what);
   } catch {
