@@ -40,12 +40,15 @@ function seats(version: number): ObjectWorkload {
   };
 }
 
+/** Which of these violations comes first depends on the timing of a run. */
+const NOT_LINEARIZABLE = /two calls made|two runs of|writes after|keys differ|another state/;
+
 /** Each mutant replaces some text in the package's bundle, and must cause the given failure. */
 const MUTANTS: Record<string, [text: string, replacement: string, failure: RegExp]> = {
   "no condition on the preceding state": [
     "if (effect.base !== this.head) return void 0;",
     "",
-    /two calls made|keys differ|writes after|another state/,
+    NOT_LINEARIZABLE,
   ],
   "the leader answers an empty call without the log": [
     "if (!effect) return;",
@@ -55,13 +58,13 @@ const MUTANTS: Record<string, [text: string, replacement: string, failure: RegEx
       this.runner.head = effect.base;
       return void machine.done.set(String(id), [at, effect.outcome]);
     }`,
-    /two calls made|writes after|two runs/,
+    NOT_LINEARIZABLE,
   ],
   "an empty call does not spend its ID": [
     "if (outcome) this.done.set(String(id), [at, outcome]);",
     `if (outcome) this.done.set(String(id), [at, outcome]);
     if (entry.command?.writes?.length === 0) setTimeout(() => this.done.delete(String(id)), 100);`,
-    /two runs of the call/,
+    NOT_LINEARIZABLE,
   ],
   "no rule for builds": [
     "if (build === table.build) return true;",
