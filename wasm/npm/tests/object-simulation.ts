@@ -54,7 +54,7 @@ const MUTANTS: Record<string, [text: string, replacement: string, failure: RegEx
     "if (!effect) return;",
     `if (!effect) return;
     const isLocal = machine.code.user.ctx.id.name.endsWith("/" + from);
-    if (isLocal && !hasKey && !effect.writes.length && effect.alarm === undefined) {
+    if (isLocal && !hasKey && !effect.build && !effect.writes.length && effect.alarm === undefined) {
       this.runner.head = effect.base;
       return void machine.done.set(String(id), [at, effect.outcome]);
     }`,
@@ -62,8 +62,9 @@ const MUTANTS: Record<string, [text: string, replacement: string, failure: RegEx
   ],
   "an empty call does not spend its ID": [
     "if (outcome) this.done.set(String(id), [at, outcome]);",
-    `if (outcome) this.done.set(String(id), [at, outcome]);
-    if (entry.command?.writes?.length === 0) setTimeout(() => this.done.delete(String(id)), 100);`,
+    `for (const [other, [, , until]] of this.done) if (until < this.time) this.done.delete(other);
+    const until = entry.command?.writes?.length === 0 ? this.time + 100 : 1e15;
+    if (outcome) this.done.set(String(id), [at, outcome, until]);`,
     NOT_LINEARIZABLE,
   ],
   "no rule for builds": [

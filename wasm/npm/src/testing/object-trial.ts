@@ -6,7 +6,7 @@ import { reason } from "../error";
 import { Callers } from "./callers";
 import { FAULTS, reviveOldVotes } from "./faults";
 import type { Outcome } from "./history";
-import type { Code } from "./object";
+import type { Code, SimulatedObject } from "./object";
 import { type Request, recorded } from "./recorded";
 import { Runs } from "./runs";
 import { type Plan, runTrial, Trial } from "./trial";
@@ -74,6 +74,7 @@ export interface ObjectPlan {
 export function runObjectTrial(plan: ObjectPlan, report: api.SimulationReport): Promise<Trial> {
   /** The workload of each deploy so far. */
   const deploys: unknown[] = [plan.first];
+  const codes = new Map<object, Code>();
 
   class ObjectTrial extends Trial {
     protected override faults = { ...FAULTS, "revive old votes in the group of": reviveOldVotes };
@@ -86,13 +87,30 @@ export function runObjectTrial(plan: ObjectPlan, report: api.SimulationReport): 
     protected override createCode(workload: object): Code {
       const { runs } = this.callers as ObjectCallers;
       const deploy = () => deploys.lastIndexOf(workload);
-      return plan.replicate(recorded(workload as api.ObjectWorkload, runs, deploy));
+      codes.set(workload, plan.replicate(recorded(workload as api.ObjectWorkload, runs, deploy)));
+      return codes.get(workload)!;
+    }
+
+    /** Gives a single object with new code a chance to lead, and then takes that object away. */
+    private async deployToOne(code: Code): Promise<void> {
+      const { platform, objects, history, callers } = this;
+      const [updated, other] = objects as [SimulatedObject, SimulatedObject];
+      history.note(`deploy to ${updated.name}`);
+      updated.code = code;
+      for (const { name } of [other, updated]) {
+        history.note(`restart all objects, and call without ${name}`);
+        for (const object of objects) object.evict();
+        platform.network.isolate(name);
+        await callers.probe();
+        platform.network.heal();
+      }
     }
 
     override async run(): Promise<void> {
       const { first, next } = this.plan;
       await this.checkRecovery(first);
       deploys.push(next);
+      await this.deployToOne(codes.get(next)!);
       await this.round(next, next);
       deploys.push(first);
       await this.round(first, first);
