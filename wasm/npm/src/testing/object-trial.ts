@@ -14,6 +14,8 @@ import { type Plan, runTrial, Trial } from "./trial";
 /** The second size needs the route for large answers, and the third needs several entries. */
 const PADDINGS: number[] = [...Array(10).fill(0), 2000, 21_000];
 
+const FIRST_CALLS = 10;
+
 type Recorded = InstanceType<ReturnType<typeof recorded>>;
 
 class ObjectCallers extends Callers {
@@ -109,6 +111,8 @@ export function runObjectTrial(plan: ObjectPlan, report: api.SimulationReport): 
     override async run(): Promise<void> {
       const { first, next } = this.plan;
       await this.checkRecovery(first);
+      // Faults can leave few calls in a round, so the first version writes some data without them.
+      for (let i = 0; i < FIRST_CALLS; i++) await this.callers.propose(30_000);
       deploys.push(next);
       await this.deployToOne(codes.get(next)!);
       await this.round(next, next);
