@@ -36,9 +36,10 @@ func TestRandomClassesBehaveAlikePlainAndReplicated(t *testing.T) {
 			total.Refused += c.Refused
 			total.Rings += c.Rings
 		}
+		t.Logf("%d seeds: %d calls were compared, and %d were refused",
+			first+seedsPerWorker, total.Compared, total.Refused)
 	}
 
-	t.Logf("%d calls were compared, and %d were refused", total.Compared, total.Refused)
 	require.Greater(t, total.Compared, 45*seeds, "too few of each seed's 60 calls were compared")
 	require.Greater(t, total.Refused, seeds)
 	require.Greater(t, total.Rings, seeds)

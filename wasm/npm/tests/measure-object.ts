@@ -9,7 +9,7 @@ const ORDER = { seat: "A1", buyer: "alice" };
 /** Ten batches of this many keys, with about 100 bytes each, make a state of 10 MB. */
 const BATCH_KEYS = 10_000;
 const VALUE = "x".repeat(88);
-const ROUND_TRIP_MS = 300;
+const ROUND_TRIP_MS = 250;
 
 let runs = 0;
 
@@ -55,13 +55,21 @@ function counter(objects: Namespace, name: string) {
   return stub<Counter>(objects, name, { timeoutMs: 30_000 });
 }
 
-/** Makes calls at once over slow links. Returns the round trips that they took, and their runs. */
-async function burst(objects: Namespace, name: string, calls: number) {
-  const [start, runsBefore] = [Date.now(), runs];
-  links.delayMs = ROUND_TRIP_MS / 2;
+/** Returns the milliseconds that a number of calls take if they are made at once. */
+async function timeCalls(objects: Namespace, name: string, calls: number): Promise<number> {
+  const start = Date.now();
   await Promise.all(Array.from({ length: calls }, () => counter(objects, name).add(ORDER)));
+  return Date.now() - start;
+}
+
+/** Returns how many round trips slow links add to a burst of calls, and how often its method runs. */
+async function burst(objects: Namespace, name: string, calls: number) {
+  const fastMs = await timeCalls(objects, name, calls);
+  runs = 0;
+  links.delayMs = ROUND_TRIP_MS / 2;
+  const slowMs = await timeCalls(objects, name, calls);
   links.delayMs = 0;
-  return { roundTrips: (Date.now() - start) / ROUND_TRIP_MS, runs: runs - runsBefore };
+  return { roundTrips: (slowMs - fastMs) / ROUND_TRIP_MS, runs };
 }
 
 export default serve({
