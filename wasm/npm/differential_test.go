@@ -40,6 +40,9 @@ func TestRandomClassesBehaveAlikePlainAndReplicated(t *testing.T) {
 			first+seedsPerWorker, total.Compared, total.Refused)
 	}
 
+	if t.Failed() {
+		return // the remaining seeds have not run
+	}
 	require.Greater(t, total.Compared, 45*seeds, "too few of each seed's 60 calls were compared")
 	require.Greater(t, total.Refused, seeds)
 	require.Greater(t, total.Rings, seeds)

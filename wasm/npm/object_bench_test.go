@@ -67,7 +67,7 @@ func BenchmarkObjectCalls(b *testing.B) {
 	}
 
 	printHeading("Replicated", "replicate")
-	for _, c := range []struct{ clients, times int }{{1, 200}, {64, 20}} {
+	for _, c := range []struct{ clients, times int }{{1, 100}, {64, 10}} {
 		printCosts(fmt.Sprintf("a call, %d at a time", c.clients), c.times,
 			workload{commands, "/propose/busy", c.clients},
 			workload{effects, "/propose/busy", c.clients})
@@ -102,19 +102,18 @@ func BenchmarkObjectLargeState(b *testing.B) {
 		{"a call", "/propose/main"},
 		{"a list of ten keys", "/list/main"},
 	} {
-		printCosts(c.title, 100, workload{small, c.path, 1}, workload{large, c.path, 1})
+		printCosts(c.title, 50, workload{small, c.path, 1}, workload{large, c.path, 1})
 	}
 
 	// A median would hide the snapshots and digests. This is enough log for the large group to take
 	// at least one snapshot.
-	const clients, turns, times = 64, 5, 80
-	var means [2]float64
+	const clients, turns = 64, 5
+	var smallMean, largeMean float64
 	for range turns {
-		for i, d := range []*durableHost{small, large} {
-			means[i] += workload{d, "/propose/main", clients}.cost(times) / turns
-		}
+		smallMean += workload{small, "/propose/main", clients}.cost(20) / turns
+		largeMean += workload{large, "/propose/main", clients}.cost(80) / turns
 	}
-	printRatio("a call, 64 at a time, with snapshots (mean)", means[0], means[1])
+	printRatio("a call, 64 at a time, with snapshots (mean)", smallMean, largeMean)
 
 	var wakes [2][]float64
 	for range 3 {
@@ -123,5 +122,6 @@ func BenchmarkObjectLargeState(b *testing.B) {
 			wakes[i] = append(wakes[i], workload{d, "/propose/main", 1}.cost(1))
 		}
 	}
-	printRatio("the first call after an eviction", testenv.Median(wakes[0]), testenv.Median(wakes[1]))
+	printRatio("the first call after an eviction",
+		testenv.Median(wakes[0]), testenv.Median(wakes[1]))
 }

@@ -1,6 +1,16 @@
 // Describes values so exactly that any difference which a class could observe changes the text. It
 // shares no code with the package's encoding.
 
+const MAX_CHARACTERS = 3000;
+
+/** Classes store descriptions of stored descriptions, which would otherwise outgrow the limits. */
+function showText(text: string): string {
+  if (text.length <= MAX_CHARACTERS) return JSON.stringify(text);
+  let hash = 0;
+  for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0;
+  return `${text.length} characters with hash ${hash}`;
+}
+
 export function show(root: unknown): string {
   const seen: object[] = [];
 
@@ -16,7 +26,7 @@ export function show(root: unknown): string {
   }
 
   function visit(value: unknown): string {
-    if (typeof value === "string") return JSON.stringify(value);
+    if (typeof value === "string") return showText(value);
     if (typeof value === "bigint") return `${value}n`;
     if (typeof value === "function") return "function";
     if (Object.is(value, -0)) return "-0";

@@ -36,6 +36,7 @@ interface Report {
 }
 
 const REFUSAL = /^TypeError: (a replicated class cannot use .+: .+|.+, which cannot be stored)/;
+const GROUP_FAILURE = /^(Group|Unavailable)Error|nothing was changed$/;
 const ALARM_TIMEOUT_MS = 20_000;
 /** The generated alarms are either due at once, or at least this late. */
 const DISTANT = 4e12;
@@ -95,7 +96,7 @@ async function compare(objects: Namespace, name: string, program: Program, repor
     const actual = await wrapped[method]!(...args()).then(show, (error) => {
       if (REFUSAL.test(String(error))) refusal = String(error);
       // These come from the group, and must not pass for a throw of the method.
-      if (/^(Group|Unavailable)Error$/.test(error.name)) throw error;
+      if (GROUP_FAILURE.test(String(error))) throw error;
       return showRejection(error);
     });
     const what = `call ${i}, with ${args}, of ${Class.prototype[method]}`;

@@ -53,6 +53,20 @@ scenario("an alarm that throws is retried and reported", replicate(Failing), asy
   assert.deepEqual([await client(p).total(), await rig.problems()], [1, ""]);
 });
 
+class Punctual extends Store {
+  override alarm(info: { retryCount: number; isRetry: boolean; scheduledTime?: number }): void {
+    this.kv.put(`due at ${info.scheduledTime}`, info.retryCount);
+    if (info.retryCount < 2) throw new Error("not yet");
+  }
+}
+
+scenario("a retried alarm keeps its scheduled time", replicate(Punctual), async (_, p) => {
+  await client(p).wakeIn(1000);
+  await p.sleep(20_000);
+  const [key, ...others] = await client(p).keys();
+  assert.deepEqual([await client(p).get(key!), others], [2, []]);
+});
+
 class Speechless extends Store {
   override alarm(): void {
     throw Object.create(null);
