@@ -194,6 +194,14 @@ for (const variant of ["omitting", "misreading"]) {
   });
 }
 
+scenario("the last sound replica still gives a backup", Plain, async (rig) => {
+  await saveOneCommand(rig);
+  const { state } = JSON.parse(await rig.group.export());
+  rig.deploy(load("misreading"), [0, 1]);
+  assert.match(await rig.problems(), /replica 2: the state differs/);
+  assert.deepEqual(JSON.parse(await rig.group.export()).state, state);
+});
+
 scenario("a changed result is refused until the rollback", Plain, async (rig) => {
   await saveOneCommand(rig);
   await propose(rig, "b");

@@ -34,6 +34,14 @@ export interface Vote {
   final: boolean;
 }
 
+/** A difference between this replica's state and a peer's. */
+export interface Dispute {
+  disk: string;
+  slot: number;
+  /** It has been seen while this replica was excused, so it does not show that a side is wrong. */
+  excused?: boolean;
+}
+
 export function isWrong(standing: Standing | undefined): boolean {
   return standing === "contradicted" || standing === "outvoted";
 }
@@ -69,7 +77,7 @@ export class Audit {
   readonly receipts: Receipts;
   private digests = new Map<number, string>();
   private peers = NODES.map(() => new Peer());
-  private disputes: Record<number, { disk: string; slot: number }>;
+  private disputes: Record<number, Dispute>;
   private vote: Vote | undefined;
   private applied = 0;
   /** The slot of the check that was stored before the start. */
@@ -129,6 +137,14 @@ export class Audit {
     if (this.isWrong) return [...problems, this.refusal!.message];
     const { finding } = this.evidence;
     return finding ? [...problems, `${finding.problem}; ${REMEDY}`] : problems;
+  }
+
+  /** A problem that may lie with this replica. A difference from a wrong peer does not. */
+  get doubt(): string | undefined {
+    const blamesPeers = NODES.every(
+      (node) => !(node in this.disputes) || isWrong(this.peers[node]!.standing),
+    );
+    return blamesPeers && this.standing === "sound" ? undefined : this.problems[0];
   }
 
   /** Whether some replica has found a difference, so that the log should be kept. */
@@ -253,7 +269,21 @@ export class Audit {
     // Only a difference is worth the cost of restoring the snapshot on a spare.
     const differs = Object.keys(this.disputes).length > 0;
     this.hasAdded ||= evidence.repeatable && (!!finding || (differs && evidence.extendsSnapshot));
-    return this.hasAdded || !evidence.repeatable ? "excused" : "sound";
+    if (!this.hasAdded && evidence.repeatable)
+      return Object.values(this.disputes).some(({ excused }) => excused) ? "excused" : "sound";
+    this.excuseDisputes();
+    return "excused";
+  }
+
+  /**
+   * Without a version, each replica goes on to save its own state. The difference then outlives the
+   * evidence of its cause, such as a new counter that the replicas have started at different slots.
+   */
+  private excuseDisputes(): void {
+    const fresh = Object.values(this.disputes).filter(({ excused }) => !excused);
+    if (this.machine.version || !fresh.length) return;
+    for (const dispute of fresh) dispute.excused = true;
+    this.store.set("disputes", this.disputes);
   }
 
   /** Whether a peer that has not been heard may have answered a command of the replayed log. */

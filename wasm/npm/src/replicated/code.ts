@@ -20,9 +20,7 @@ const MAX_REUSED_CHARACTERS = 100_000;
 const MAX_TESTED_CHARACTERS = 10_000_000;
 /** The same limit for a class without a version, whose JSON may take far more memory. */
 const MAX_TESTED_WITHOUT_VERSION = 2_000_000;
-
-/** Marks the class Replicated itself, where the user's chain of classes ends. */
-export const ROOT = Symbol.for("synod.root");
+const UNREVIVED_DATES = "the state has a Date, which a restart may turn into a string";
 
 export type Methods = Pick<api.Replicated, "apply" | "query" | "save" | "restore">;
 
@@ -48,13 +46,6 @@ function fromText(text: string, version: number): unknown {
   return version ? decode(text) : JSON.parse(text);
 }
 
-/** Reports whether a constructor of the user's declares parameters, which are `ctx` and `env`. */
-function takesContext(Class: object): boolean {
-  const { length, prototype } = Class as { length: number; prototype?: object };
-  if (!prototype || Object.hasOwn(Class, ROOT)) return false;
-  return length > 0 || takesContext(Object.getPrototypeOf(Class));
-}
-
 export class Code {
   /** The version that the class declares, or 0. */
   readonly version: number;
@@ -70,6 +61,8 @@ export class Code {
   /** The number of commands that this instance has executed, and the version of the last one. */
   private commands = 0;
   private lastVersion = 0;
+  /** `restore` has been seen to rebuild a value, such as a Date, that JSON had changed. */
+  private revivesDates = false;
   private keptSpare: Code | undefined;
   private warnings = new Set<string>();
 
@@ -162,6 +155,17 @@ export class Code {
     }
   }
 
+  /** Notes that `restore` has just read a state in JSON of this size. */
+  noteRestoredJson(size: number): void {
+    // A smaller state is tested on a spare at every check.
+    if (size <= MAX_TESTED_WITHOUT_VERSION) return;
+    try {
+      this.revivesDates = !isPlainJson(this.save(0));
+    } catch {
+      // The next check reports a state that cannot be saved.
+    }
+  }
+
   /** Makes `text` the state. A class whose fields start with that state needs no `restore`. */
   setInitialState(text: string, version: number): void {
     try {
@@ -186,16 +190,18 @@ export class Code {
       const saved = this.save(version);
       const text = toText(saved, version);
       const size = text?.length ?? 0;
-      // The text keeps the time of each Date, and the last test has shown what becomes of them.
       const limit = this.version ? MAX_TESTED_CHARACTERS : MAX_TESTED_WITHOUT_VERSION;
       const large = size > limit && !rising && !this.suspect;
       const tested = large && !version && earlierSize > limit;
-      if (tested && isPlainJson(saved, { dates: true })) return text;
+      // The text keeps the time of each Date, so the only question is whether they come back.
+      if (tested && isPlainJson(saved, { dates: true })) {
+        if (!this.revivesDates && !isPlainJson(saved)) this.jsonWarning ??= UNREVIVED_DATES;
+        return text;
+      }
       if (!version) this.jsonWarning = undefined;
-      // A second copy of a large state may not fit in memory, and a constructor that takes the
-      // context may have side effects. Neither risk is worth taking if the text loses nothing.
-      const risky = large || (!this.version && takesContext(this.statics));
-      if (risky && (version || saved === undefined || isPlainJson(saved))) return text;
+      // A second copy of a large state may not fit in memory. That risk is not worth taking if the
+      // text loses nothing.
+      if (large && (version || saved === undefined || isPlainJson(saved))) return text;
       const spare = this.keptSpare ?? this.spare();
       this.keptSpare = undefined;
       if (spare.guest) spare.guest.testsOnly = true;
@@ -212,6 +218,7 @@ export class Code {
       if (lost) throw new Error(`${lost} is different after save and restore`);
       this.omitted = omittedByGuest ?? this.omittedIn(spare, version, Boolean(changed));
       this.suspect ||= this.omitted.length > 0;
+      if (!version) this.revivesDates ||= !changed && !isPlainJson(saved);
       if (changed) {
         this.jsonWarning = `${changed} is different after save and restore, and so after a restart`;
         this.warn(this.jsonWarning);
@@ -223,6 +230,13 @@ export class Code {
         cause,
       });
     }
+  }
+
+  /** Returns the names of the fields that differ from those of a new instance. */
+  filledFields(version: number): string[] {
+    const fresh = this.spare();
+    if (this.guest) return this.guest.omittedIn(fresh.guest!, version);
+    return this.fields.omittedIn(fresh.fields, version);
   }
 
   /** Names the fields that the last captured state lacks, and the remedies. */

@@ -126,12 +126,10 @@ export class Evidence {
    */
   repeat(check: Check, digest: string | undefined): void {
     const stored = this.stored!;
-    // The class now saves a field that it had omitted, so its digest rightly differs.
-    const savesMore = stored.omitted?.some((name) => !check.omitted?.includes(name));
     // Without a version, only a check of this package binds, so renew one that has held.
     const isFromOlderPackage = stored.outline === undefined;
     const isUpgraded = isFromOlderPackage && !check.version && digest === stored.digest;
-    if (check.digest && (savesMore || isUpgraded))
+    if (check.digest && (isUpgraded || this.savesMore(stored, check)))
       this.keep({ ...check, failures: stored.failures });
     this.repeated = { ...check, digest };
 
@@ -186,6 +184,15 @@ export class Evidence {
     const count = this.machine.ledger.failures;
     if (slot === this.failures.slot && count !== this.failures.count)
       this.failuresProblem = failuresDiffer(slot, this.failures.count, count);
+  }
+
+  /** Reports whether the class now saves a field that it had omitted, which changes the digest. */
+  private savesMore(stored: Check, check: Check): boolean {
+    const resolved = stored.omitted?.filter((name) => !check.omitted?.includes(name));
+    if (!resolved?.length) return false;
+    if (check.digest === stored.digest) return true;
+    // A field is also no longer reported if it is marked as a cache, or if only queries fill it.
+    return this.code.filledFields(check.version).some((name) => resolved.includes(name));
   }
 
   private changedOnlyInForm({ slot, outline, extended }: Check): boolean {

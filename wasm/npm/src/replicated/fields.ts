@@ -12,16 +12,18 @@ const TEXT_KINDS = ["RegExp", "URL", "URLSearchParams", "Error"];
 const DATA_KINDS = ["Array", "Map", "Set", "Date", "ArrayBuffer", ...TEXT_KINDS];
 /** The nesting up to which an object's contents decide its place in a Set, or among a Map's keys. */
 const OUTLINE_DEPTH = 3;
+/** A field that starts with more values than this is not remembered, and counts as changed. */
+const MAX_INITIAL_VALUES = 500;
 
 type Pair = [live: unknown, restored: unknown];
 type Collection = Map<unknown, unknown> | Set<unknown>;
 
 /** An instance of the user's class, and the values that its constructor gave to its fields. */
 export class Fields {
-  private initial = new Map<string, unknown>();
+  private initial = new Map<string, unknown[] | undefined>();
 
   constructor(private user: object) {
-    for (const name of dataKeys(user)) this.initial.set(name, scalarOf(dataOf(user, name)));
+    for (const name of dataKeys(user)) this.initial.set(name, this.contentsOf(name));
   }
 
   /**
@@ -32,9 +34,8 @@ export class Fields {
     const names = new Set([...dataKeys(this.user), ...dataKeys(restored.user)]);
     return [...names].filter((name) => {
       // Only the constructor has set this field, for example to the time or to a timer's ID, so
-      // the log cannot bring it back either. An object may have changed inside, however.
-      const isScalar = !isObject(scalarOf(dataOf(restored.user, name)));
-      if (isScalar && this.isInitial(name) && restored.isInitial(name)) return false;
+      // the log cannot bring it back either.
+      if (this.isInitial(name) && restored.isInitial(name)) return false;
       // `restore` has noted its argument, which the live instance gets with the next command.
       if (restored.holdsVersion(name, version) && !restored.isInitial(name)) return false;
       return !this.equals(restored, name);
@@ -52,7 +53,38 @@ export class Fields {
   }
 
   private isInitial(name: string): boolean {
-    return Object.is(scalarOf(dataOf(this.user, name)), this.initial.get(name));
+    const before = this.initial.has(name) ? this.initial.get(name) : [undefined];
+    const now = before && this.contentsOf(name);
+    if (!now || now.length !== before.length) return false;
+    return now.every((value, i) => Object.is(value, before[i]));
+  }
+
+  private contentsOf(name: string): unknown[] | undefined {
+    try {
+      return this.flatten(name);
+    } catch {
+      // A library's proxy may refuse to be read, which must not keep the replica from starting.
+      return undefined;
+    }
+  }
+
+  /** Lists all the data in a field as primitive values, unless there is too much. */
+  private flatten(name: string): unknown[] | undefined {
+    const values = [dataOf(this.user, name)];
+    const positions = new Map<object, number>([[this.user, -1]]);
+    for (const [i, value] of values.entries()) {
+      if (!isObject(value)) continue;
+      if (positions.has(value)) {
+        values[i] = `same as ${positions.get(value)}`;
+        continue;
+      }
+      positions.set(value, i);
+      const parts = partsOf(value, MAX_INITIAL_VALUES - values.length);
+      if (!parts) return undefined;
+      values[i] = `${kindOf(value)} of ${parts.length}`;
+      values.push(...parts);
+    }
+    return values;
   }
 }
 
@@ -82,6 +114,8 @@ class Comparison {
 
   /** Compares two values that are not identical, and leaves their parts for later steps. */
   private step(live: unknown, restored: unknown): boolean {
+    // A default such as 0 or "" has taken the place of a value that was never set.
+    if (live === undefined && !restored) return true;
     if (isAbsent(live)) return isEmpty(restored);
     if (isAbsent(restored)) return isEmpty(live);
     const kind = kindOf(live);
@@ -154,6 +188,26 @@ function isObject(value: unknown): value is object {
 /** Returns a Date as text, which can be compared with ===, and any other value as it is. */
 function scalarOf(value: unknown): unknown {
   return kindOf(value) === "Date" ? `Date ${Number(value)}` : value;
+}
+
+/** Returns the keys and values directly inside an object, unless they are more than `limit`. */
+function partsOf(object: object, limit: number): unknown[] | undefined {
+  if (isHandle(object)) return [];
+  const kind = kindOf(object);
+  if (kind === "Date") return [scalarOf(object)];
+  if (TEXT_KINDS.includes(kind)) return [String(object)];
+
+  const isCollection = kind === "Map" || kind === "Set";
+  const items =
+    isCollection || kind === "Array" ? (object as Iterable<unknown>) : bytesOf(object);
+  const parts: unknown[] = [];
+  for (const part of items ?? propertiesOf(object))
+    if (parts.push(part) > limit) return undefined;
+  return parts;
+}
+
+function* propertiesOf(object: object): Iterable<unknown> {
+  for (const key of dataKeys(object)) yield* [key, dataOf(object, key)];
 }
 
 /** Returns an own property without running a getter. */

@@ -1,7 +1,7 @@
 // The Durable Object class that users extend.
 
 import { DurableObject } from "./base";
-import { Code, type Methods, ROOT } from "./code";
+import { Code, type Methods } from "./code";
 import type { ObjectState } from "./runtime";
 import { serve } from "./serve";
 import { Site } from "./site";
@@ -39,7 +39,6 @@ function hideFromStubs(object: object, name: string): void {
 }
 
 export abstract class Replicated extends DurableObject implements Methods {
-  static [ROOT] = true;
   private [DRIVER]: { ctx: ObjectState; open(query: URLSearchParams): Site; site?: Site };
 
   /**

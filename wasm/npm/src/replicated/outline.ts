@@ -94,8 +94,8 @@ export function changeSince(state: unknown, { code, version }: Machine): Change 
   return "none";
 }
 
-/** Continues a 32-bit FNV-1a hash. Outlines are stored, so this must not change. */
-function extend(hash: number, text: string): number {
+/** Continues a 32-bit FNV-1a hash. Its results are stored, so this must not change. */
+export function extend(hash: number, text: string): number {
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   return Math.imul(hash ^ text.length, 0x01000193) >>> 0;
 }

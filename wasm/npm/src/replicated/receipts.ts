@@ -8,13 +8,16 @@
 // started. A deploy has then reached the replica first, so the peer runs the earlier code. Any other
 // difference between running replicas is for the majority to decide.
 
-import { digest } from "./digest";
+import { digest, split } from "./digest";
 import { isFailure, type Outcome, resultOf } from "./outcome";
+import { extend } from "./outline";
 import { NODES } from "./places";
 import type { Store } from "./store";
 
 /** The copies of the peers' receipts are stored after this many, at the latest. */
 const MAX_UNSTORED = 64;
+/** A result in JSON can be nested so deeply that hashing all of it would overflow the stack. */
+const MAX_HASHED_DEPTH = 300;
 
 export interface Receipt {
   /** The replica that has answered, and the slot of its last result. */
@@ -38,10 +41,20 @@ export interface Announcement {
   live?: boolean;
 }
 
-/** An error's message may change, and so may the order of a result's properties. */
+/** A correct `restore` may change the order of an object's properties, of a Map and of a Set. */
+function hashValue(value: unknown, depth: number): number {
+  const { label, children, steps = [] } = split(value);
+  const hashes = depth < MAX_HASHED_DEPTH ? children.map((c) => hashValue(c, depth + 1)) : [];
+  if (label === "Map" || label === "Set") hashes.sort((a, b) => a - b);
+  let hash = extend(1, label);
+  for (const [i, child] of hashes.entries()) hash = extend(hash, `${steps[i] ?? ""} ${child}`);
+  return hash;
+}
+
+/** An error's message may change, so only the fact of a failure counts. */
 function hashOf(slot: number, outcome: Outcome, opaque: boolean): number {
   let content: unknown = [];
-  if (!isFailure(outcome)) content = [opaque ? outcome : resultOf(outcome)];
+  if (!isFailure(outcome)) content = [opaque ? outcome : hashValue(resultOf(outcome), 0)];
   return Number.parseInt(digest([slot, content]).slice(8), 16);
 }
 

@@ -146,6 +146,7 @@ export class State {
     this.seen = this.logBytes = this.uncheckedBytes = 0;
     this.changed = false;
     this.attempt(() => this.machine.restore(saved!));
+    if (!this.halted && !this.machine.version) this.code.noteRestoredJson(this.machine.savedSize);
     this.checked = { slot: 0, version: this.machine.version };
     this.snapshotBytes = saved!.length;
     const later = records.map((bytes) => ({ ...slotsOf(bytes)[0]!, bytes: bytes.slice() }));

@@ -9,7 +9,7 @@
 // treated as persisted as soon as it is written.
 
 import type * as api from "@synodlab/synod";
-import type { Vote } from "./audit";
+import type { Dispute, Vote } from "./audit";
 import { newerPackage } from "./entry";
 import type { Outline } from "./outline";
 import { join, pack, unpack } from "./parts";
@@ -64,7 +64,7 @@ interface Facts {
   /** The number of commands that had failed up to a slot. */
   failures: { slot: number; count: number };
   /** The peers whose state differs from this replica's, by node. */
-  disputes: Record<number, { disk: string; slot: number }>;
+  disputes: Record<number, Dispute>;
   /** The time of the alarm, and the query from which the object then learns its address. */
   alarm: { time: number; query: string } | null;
   trace: TraceEvent[];

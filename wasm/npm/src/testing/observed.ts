@@ -3,7 +3,6 @@
 
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
-import { ROOT } from "../replicated/code";
 import { currentStream, Stream, withSeed } from "../replicated/seeded";
 import { type History, type Outcome, show } from "./history";
 import type { Code } from "./object";
@@ -60,8 +59,6 @@ export function observed(
   }
 
   class Observed extends Base {
-    /** Has the fields compared even if a constructor takes the context, unlike in production. */
-    static [ROOT] = true;
     #position = 0;
     #timers = 0;
     /** Whether the user's code is running. The calls among its own methods are not wrapped. */

@@ -89,7 +89,14 @@ class Dated extends Unversioned {
   }
 }
 
-for (const Class of [Forgetful, Unversioned, Dated])
+class Constructed extends Unversioned {
+  constructor(ctx: object, env: object) {
+    super(ctx, env);
+    this.payments = [];
+  }
+}
+
+for (const Class of [Forgetful, Unversioned, Dated, Constructed])
   scenario(`an omitted field of ${Class.name} is kept and reported`, Class, async (rig, p) => {
     await payAndSleep(rig, `secret${PADDING}`);
     assert.equal(await rig.group.propose("secret"), "repeated");
@@ -146,6 +153,43 @@ scenario("marking a cache empties a full log", Forgetful, async (rig) => {
   rig.deploy(Marked);
   await payAndSleep(rig, "b");
   await expectSnapshots(rig);
+});
+
+class Memoizing extends Saving {
+  lastRead: string | undefined;
+  override query(): unknown {
+    this.lastRead = this.payments.join();
+    return this.payments;
+  }
+}
+
+class Misreading extends Memoizing {
+  override restore(saved: Saved): void {
+    this.sold = saved.sold;
+  }
+}
+
+scenario("a reported cache does not excuse a faulty deploy", Memoizing, async (rig) => {
+  await payAndSleep(rig, "a");
+  for (const node of NODES) await rig.via(node).read();
+  assert.match(await rig.problems(), /the field lastRead/);
+  rig.deploy(Misreading);
+  await assert.rejects(rig.group.propose("a"), { code: "state" });
+  rig.deploy(Memoizing);
+  assert.equal(await rig.group.propose("a"), "repeated");
+});
+
+class Metering extends Saving {
+  readonly meter = { startedAt: new Date(), totals: new Map([["calls", [0]]]) };
+  override apply(command: string, time: number, version: number): string {
+    this.meter.totals.get("calls")![0]!++;
+    return super.apply(command, time, version);
+  }
+}
+
+scenario("a change deep inside an initialized field is reported", Metering, async (rig) => {
+  await payAndSleep(rig, "a");
+  assert.match(await rig.problems(), /the field meter/);
 });
 
 class Revised extends Saving {

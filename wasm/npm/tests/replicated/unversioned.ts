@@ -48,22 +48,6 @@ for (const version of ["1.2.0", "2", 1.5, -1])
     await rig.expect(["a"]);
   });
 
-scenario("a constructor that takes the context runs once per start", V0, async (rig) => {
-  const contexts: object[] = [];
-  class Parent extends V0 {
-    constructor(state: object, env: object) {
-      super(state, env);
-      contexts.push(state);
-    }
-  }
-  rig.deploy(class extends Parent {});
-  await rig.group.propose(add("a"));
-  await rig.fillLog();
-  await rig.expect(["a"]);
-  assert.ok(rig.snapshotSlots().every(Boolean));
-  assert.equal(contexts.length, new Set(contexts).size);
-});
-
 class Large extends V0 {
   override apply({ op }: Command) {
     if (op === "add") this.items = [new Date(1), "x".repeat(2_000_000)];
