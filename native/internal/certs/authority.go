@@ -83,10 +83,13 @@ func NewAuthorityWith(dir, name string, issue func(*Authority) error) (*Authorit
 	}
 	// Otherwise a simultaneous call would take this one for interrupted, and share its key.
 	unlock, err := safefile.TryLock(filepath.Join(dir, creationLockName))
-	if err != nil {
+	switch {
+	case err == nil:
+		defer unlock()
+	case errors.Is(err, safefile.ErrNoLocks): // simultaneous calls are too rare to refuse every call
+	default:
 		return nil, fmt.Errorf("cannot create a CA in %s: %w", dir, err)
 	}
-	defer unlock()
 
 	pair, err := newKeyPair(filepath.Join(dir, caFileBaseName))
 	if err != nil {
@@ -295,10 +298,12 @@ var errHoldsKey = errors.New(
 func (a *Authority) reissue(path string, lifetime time.Duration,
 	change func(template *x509.Certificate)) error {
 	unlock, err := a.lock()
-	// The CA may be on a read-only medium. Nodes refuse a revoked key even without a record.
-	if err == nil {
+	switch {
+	case err == nil:
 		defer unlock()
-	} else if !a.isReadOnly() {
+	case errors.Is(err, safefile.ErrNoLocks): // Revoke does not run on such a file system
+	case a.isReadOnly(): // nodes refuse a revoked key even without a record
+	default:
 		return err
 	}
 

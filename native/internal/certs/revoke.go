@@ -34,10 +34,14 @@ const (
 // returns the path of the list.
 func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (string, error) {
 	unlock, err := a.lock()
-	if err != nil {
+	switch {
+	case err == nil:
+		defer unlock()
+	case !errors.Is(err, safefile.ErrNoLocks):
 		return "", err
+	case !a.isNew: // a simultaneous call could undo this one, unless nobody can use the CA yet
+		return "", fmt.Errorf("%w; to revoke a certificate, move the folder %s to a local disk", err, a.dir)
 	}
-	defer unlock()
 
 	list, foreign, err := a.readCRL()
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/gofrs/flock"
 )
@@ -13,8 +14,12 @@ import (
 // ErrLocked reports that another process holds a lock.
 var ErrLocked = errors.New("another process has locked it")
 
+// ErrNoLocks reports that a file cannot be locked, as on some network file systems.
+var ErrNoLocks = errors.New("the file system does not support locks")
+
 // TryLock takes a lock that lasts until unlock is called or the process ends. It returns ErrLocked
-// if another process holds the lock. After any other error, it is unknown whether one does.
+// if another process holds the lock. After any other error, such as ErrNoLocks, it is unknown whether
+// one does.
 //
 // The lock is on an empty file at path, which TryLock creates. The file stays, because removing it
 // could give two processes a file each. Its name must be private to Synod, because a script may
@@ -27,6 +32,9 @@ func TryLock(path string) (unlock func(), err error) {
 	// In a shared directory such as /tmp, Linux refuses O_CREATE for another user's file.
 	lock := flock.New(path, flock.SetFlag(os.O_RDONLY))
 	locked, err := lock.TryLock()
+	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.ENOLCK) {
+		err = ErrNoLocks
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 	}

@@ -43,13 +43,15 @@ func (p *plan) create(out io.Writer, hosts []string) error {
 	}
 	// Otherwise a simultaneous run would take this one for interrupted.
 	unlock, err := safefile.TryLock(filepath.Join(p.dir, runLockName))
-	if errors.Is(err, safefile.ErrLocked) {
+	switch {
+	case err == nil:
+		defer unlock()
+	case errors.Is(err, safefile.ErrNoLocks): // simultaneous runs are too rare to refuse every run
+	case errors.Is(err, safefile.ErrLocked):
 		return fmt.Errorf("cannot write to %s: %w; try again once it has ended", p.dir, err)
-	}
-	if err != nil {
+	default:
 		return fmt.Errorf("cannot write to %s: %w", p.dir, err)
 	}
-	defer unlock()
 
 	if !p.complete {
 		if err := p.write(hosts); err != nil {
