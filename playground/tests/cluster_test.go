@@ -148,6 +148,8 @@ func TestDroppedFileIsDecodedOrRefusedWithItsCause(t *testing.T) {
 		"émark":   unicode.UTF8BOM,
 		"élittle": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		"ébig":    unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+		"l\ufffd": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"b\ufffd": unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		drop("run.jsonl", e, eventOf(value))
 		p.awaitText("#story", "S1 learns that "+value+" is chosen")
@@ -157,6 +159,8 @@ func TestDroppedFileIsDecodedOrRefusedWithItsCause(t *testing.T) {
 	p.awaitToast("a.jsonl cannot be opened: it is not a text file, or it is UTF-16 without")
 	drop("b.jsonl", encoding.Nop, eventOf("caf\xe9"))
 	p.awaitToast("b.jsonl cannot be opened: it is neither valid UTF-8")
+	drop("c.jsonl", encoding.Nop, "\xff\xfe{\x00\x00\xd8}\x00") // half of a surrogate pair
+	p.awaitToast("c.jsonl cannot be opened: it is neither valid UTF-8")
 
 	drop("saved.html", unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		`<html><meta name="fragment" content="#B-14">`)

@@ -44,11 +44,22 @@ func Decode(name string, file []byte) ([]byte, error) {
 		return nil, err
 	}
 
-	// The decoder puts U+FFFD in place of broken UTF-16. In UTF-8, the author has written it.
-	if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 && !utf8.Valid(file) {
+	// The decoder puts U+FFFD in place of broken UTF-16, but the author may also have written it.
+	if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 && !isLossless(file, text) {
 		return nil, errorAt(name, text, at, "invalid UTF-16")
 	}
 	return text, nil
+}
+
+// isLossless reports whether decoding a file to text has replaced nothing.
+func isLossless(file, text []byte) bool {
+	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
+		encoded, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes(text)
+		if err == nil && bytes.Equal(encoded, file) {
+			return true
+		}
+	}
+	return utf8.Valid(file)
 }
 
 // Check returns an error if decoded text is not UTF-8.

@@ -27,6 +27,14 @@ func TestEveryMarkedEncodingGivesTheSameText(t *testing.T) {
 	}
 }
 
+func TestValidUTF16MayHoldTheReplacementCharacter(t *testing.T) {
+	for _, file := range []string{"\xff\xfea\x00\xfd\xff", "\xfe\xff\x00a\xff\xfd"} {
+		text, err := Decode("f", []byte(file))
+		require.NoError(t, err, "%q", file)
+		require.Equal(t, "a\ufffd", string(text))
+	}
+}
+
 func TestUTF8IsNeverChanged(t *testing.T) {
 	for _, file := range []string{"", "a", "a\ufeffb", "a\ufffdb", strings.Repeat("a", 64) + "\x00"} {
 		text, err := Decode("f", []byte(file))

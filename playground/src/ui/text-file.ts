@@ -21,17 +21,19 @@ export async function readText(file: Blob): Promise<string> {
   if (text.slice(0, 64).includes("\0"))
     throw new Error("it is not a text file, or it is UTF-16 without a byte order mark");
   // A valid file can have U+FFFD too, such as the trace of a cluster with binary keys.
-  if (text.includes("\ufffd") && !(await isUTF8(file)))
+  if (text.includes("\ufffd") && !(await isLossless(file, text)))
     throw new Error("it is neither valid UTF-8 nor valid UTF-16; save it as UTF-8");
   return text.replace(/\r\n?/g, "\n");
 }
 
-async function isUTF8(file: Blob): Promise<boolean> {
+/** Whether decoding a file to `text` has replaced nothing. */
+async function isLossless(file: Blob, text: string): Promise<boolean> {
   const bytes = await file.arrayBuffer();
-  try {
-    new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-    return true;
-  } catch {
-    return false;
-  }
+  return ["utf-8", "utf-16le", "utf-16be"].some((encoding) => {
+    try {
+      return new TextDecoder(encoding, { fatal: true }).decode(bytes) === text;
+    } catch {
+      return false;
+    }
+  });
 }
