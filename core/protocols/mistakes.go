@@ -1,37 +1,47 @@
 package protocols
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/synodlab/synod/core/sim"
 )
 
-// This file lists the options that break a rule on which safety depends. A search never calls a
-// protocol with such an option safe: if it finds no violation, its bounds were too narrow.
+// This file lists the options that break a rule on which safety depends, and the protocols that are
+// flawed by design. A search never calls these safe: if it finds no violation, its bounds were too
+// narrow.
 
-// Mistake is an option that breaks a rule on which safety depends.
+// Mistake is an option that breaks a rule on which safety depends, or a flawed protocol.
 type Mistake struct {
-	Option   string // the option with its value, such as adopt=lowest
+	Option   string // the option with its value, such as adopt=lowest, or the protocol's name
 	Scenario string // the ID of the library's scenario in which it goes wrong
 	Case     string // the `case` block of that scenario, or "" for the first
 	Needs    string // what it takes to go wrong, or "" if competing leaders or clients suffice
 }
 
-// knownMistakes lists the mistakes that are a single value of an option. isHarmless names their
-// exceptions, and combinedPaxosMistake has those that depend on more than one value.
+// knownMistakes lists the mistakes that are a single value of an option, or a whole protocol if the
+// option is "". isHarmless names their exceptions, and combinedPaxosMistake has those that depend on
+// more than one value.
 var knownMistakes = []struct{ protocol, option, scenario, caseName, needs string }{
+	{"two-servers", "", "M-05", "", ""},
 	{"leader-accept", "order=none", "M-07", "", ""},
 	{"retrans-accept", "takeover=single-server", "M-20", "", needsCrash},
+	{"wait-for-learn", "", "M-27", "", needsSuspicion},
+	{"leader-ids", "", "M-39", "", needsSuspicion},
 	{"rounds", "promise=bare", "M-44", "", ""},
 	{"rounds", "promise=others", "M-48", "", ""},
 	{"rounds", "learn=on-accept", "M-51", "", needsCrash},
 	{"client-server", "seqno=no", "E-06", "", needsResend},
+	{"client-server", "ack=no", "E-03", "two", ""},
+	{"client-server", "", "E-10", "", ""},
 	{"locks", "locks=majority", "E-19", "gap", ""},
 	// Each server numbers its own tickets, so no choice of a command is safe.
 	{"tickets", "support=own", "E-23", "", ""},
 	{"tickets", "support=first", "E-25", "", ""},
 	{"tickets", "support=largest", "E-27", "", ""},
+	{"three-phase-commit", "", "T-02", "", "a timeout"},
 	{"primary-backup", "majority=no", "K-07", "", needsSuspicion},
+	{"primary-backup", "", "K-05", "answered", needsCrash},
 	{"vote", "mode=many", "L-03", "", ""},
 	{"vote", "mode=adopt", "L-06", "", ""},
 	{"textbook", "phase1=skip", "B-63", "", ""},
@@ -56,6 +66,7 @@ var knownMistakes = []struct{ protocol, option, scenario, caseName, needs string
 	{"view-change", "agree=local", "K-14", "", needsSuspicion},
 	{"view-change", "majority=reachable", "K-38", "reachable", needsSuspicion},
 	{"view-change", "majority=view", "K-38", "view", needsSuspicion},
+	{"view-change", "", "K-40", "", needsCrash},
 	{"multi-paxos", "reads=local", "B-38", "", needsRead},
 	{"multi-paxos", "damage=hide", "B-61", "", needsDamage},
 	{"textbook-log", "parts=first", "B-24", "", ""},
@@ -98,17 +109,18 @@ const (
 	needsNewMembers      = "a change of the members"
 )
 
-// Mistake returns an option that makes the protocol unsafe on the given nodes, or nil if there is
-// none. It ignores options that only keep the protocol from making progress.
+// Mistake returns the reason why the protocol is unsafe on the given nodes, or nil if none is
+// known. It ignores options that only keep the protocol from making progress.
 func (p *Protocol) Mistake(place *sim.Place, o Options) *Mistake {
 	for i := range knownMistakes {
 		m := &knownMistakes[i]
 		if m.protocol != p.Name {
 			continue
 		}
-		name, value, _ := strings.Cut(m.option, "=")
-		if o.has(name, value) && !isHarmless(m.option, place, o) {
-			return &Mistake{m.option, m.scenario, m.caseName, m.needs}
+		name, value, isOption := strings.Cut(m.option, "=")
+		mistake := cmp.Or(m.option, m.protocol)
+		if (!isOption || o.has(name, value)) && !isHarmless(mistake, place, o) {
+			return &Mistake{mistake, m.scenario, m.caseName, m.needs}
 		}
 	}
 	if p.Name == "textbook" {
@@ -119,6 +131,8 @@ func (p *Protocol) Mistake(place *sim.Place, o Options) *Mistake {
 
 // isHarmless reports whether the nodes or the other options turn a mistake into a correct variant.
 func isHarmless(mistake string, place *sim.Place, o Options) bool {
+	servers := len(place.With(sim.Server))
+	clients := len(place.With(sim.Client))
 	switch mistake {
 	case "phase1=skip":
 		// An acceptor that insists on its promised ballot accepts nothing without a prepare.
@@ -128,7 +142,18 @@ func isHarmless(mistake string, place *sim.Place, o Options) bool {
 		return o.has("keep", "highest") || o.has("accept", "equal")
 	case "learn=on-accept":
 		// The leader and one follower are a majority of three (M-51).
-		return len(place.With(sim.Server)) <= 3
+		return servers <= 3
+	case "locks=majority":
+		// A majority of two servers is both of them.
+		return servers <= 2
+	case "ack=no":
+		return servers == 1
+	case "client-server":
+		// A single server or a single client puts all commands in one order.
+		return servers == 1 || clients <= 1
+	case "primary-backup", "view-change":
+		// The servers agree on the primary. Only a command that it has not passed on can be lost.
+		return servers == 1 || clients == 0
 	}
 	return false
 }
@@ -168,6 +193,9 @@ func combinedPaxosMistake(o Options, acceptors int) *Mistake {
 	case r.nonUniqueBallots && 2*r.prepareQuorum <= acceptors:
 		// Two proposers can then complete phase 1 with the same number.
 		return mistake("numbers", "B-18", "tickets", "")
+	case !r.durableFields[durableFieldUsedBallot] && 2*r.prepareQuorum <= acceptors:
+		// So can one proposer, before and after a restart.
+		return mistake("disk", "L-17", "", needsForgottenBallot)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (s *Search) slowDisksLine() string {
 }
 
 // Unknown returns the reason why a search that has ended without a violation does not show that
-// the protocol is safe, even if it is complete. It returns "" unless an option breaks a rule.
+// the protocol is safe, even if it is complete. It returns "" unless the protocol has a known mistake.
 func (s *Search) Unknown() string {
 	asksAboutSafety := len(s.modelConfig.Goals) > 0 ||
 		slices.ContainsFunc(s.unreachedClaims(), choosesTwoValues)
@@ -62,6 +62,9 @@ func (s *Search) Unknown() string {
 	}
 
 	text := "`" + s.mistake.Option + "` breaks a rule"
+	if s.mistake.Option == s.run.Protocol.Name {
+		text = "`" + s.mistake.Option + "` is flawed by design"
+	}
 	if s.mistake.Needs != "" {
 		text += ", and goes wrong with " + s.mistake.Needs
 	}

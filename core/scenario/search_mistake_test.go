@@ -22,7 +22,7 @@ var harmlessOptions = map[string]string{
 	"retrans-accept":     "retransmit takeover=none",
 	"wait-for-learn":     "retransmit",
 	"rounds":             "promise=values learn=all-to-all learn=commit",
-	"client-server":      "ack seqno=yes",
+	"client-server":      "ack=yes seqno=yes",
 	"locks":              "locks=all failed wait",
 	"tickets":            "tell",
 	"two-phase-commit":   "retransmit",
@@ -56,8 +56,8 @@ type unsafeSetting struct {
 
 func (u unsafeSetting) String() string { return u.protocol.Name + " " + u.options }
 
-// unsafeSettings returns every value of every option that is not harmless, and the combinations of
-// harmless values that are unsafe.
+// unsafeSettings returns every value of every option that is not harmless, the combinations of
+// harmless values that are unsafe, and the protocols that are flawed with any options.
 func unsafeSettings() (all []unsafeSetting) {
 	for _, p := range protocols.All {
 		harmless := strings.Fields(harmlessOptions[p.Name])
@@ -74,10 +74,17 @@ func unsafeSettings() (all []unsafeSetting) {
 		"numbers=counter answer=at-least", "numbers=counter answer-against=accepted",
 		"numbers=counter prepare-quorum=1 quorum=3", "disk=n_h,n_a,v_a answer=at-least",
 		"disk=n_h,n_a,v_a answer-against=accepted", "disk=n_h,n_a,n,value",
+		"disk=n_h,n_a,v_a prepare-quorum=1 quorum=3",
 	} {
 		all = append(all, unsafeSetting{protocols.Find("textbook"), options})
 	}
-	return all
+	for _, name := range []string{
+		"two-servers", "wait-for-learn", "leader-ids", "three-phase-commit", "client-server",
+		"view-change",
+	} {
+		all = append(all, unsafeSetting{protocols.Find(name), ""})
+	}
+	return append(all, unsafeSetting{protocols.Find("primary-backup"), "majority=yes"})
 }
 
 // scenarioWith returns a scenario in which the protocol has some work to do.
@@ -89,8 +96,10 @@ func (u unsafeSetting) scenarioWith(lines string) string {
 	case "tickets":
 		// A client can adopt a command only if the servers report it.
 		u.options += " tell=number"
-	case "retrans-accept":
-		work = "servers S1 S2; clients C1; schedule by-hand; C1 sends m1"
+	case "retrans-accept", "two-servers", "client-server":
+		work = "servers S1 S2; clients C1 C2; schedule by-hand; C1 sends m1"
+	case "three-phase-commit":
+		work = "coordinator TC; participants A B; schedule by-hand; TC proposes t1"
 	case "rounds":
 		work = "servers S1..S5; clients C1; schedule by-hand; C1 sends m1"
 	case "multi-paxos", "textbook-log":
@@ -212,4 +221,20 @@ func TestCorrectVariantsOfPaxosAreStillSafe(t *testing.T) {
 			"explore numbers 1..1 values red blue crashes 1; expect safe"
 		require.True(t, runSearch(t, scenarioLines(text)).Passed, options)
 	}
+}
+
+func TestNodesCanMakeAFlawedProtocolSafe(t *testing.T) {
+	for _, setup := range []string{
+		"locks locks=majority; servers S1 S2; clients C1 C2",
+		"client-server; servers S1 S2; clients C1",
+		"client-server ack=no; servers S1; clients C1 C2",
+	} {
+		text := "protocol " + setup + "; schedule by-hand; C1 sends m1; explore; expect safe"
+		require.True(t, runSearch(t, scenarioLines(text)).Passed, setup)
+	}
+}
+
+func TestOneClientWithoutAcknowledgmentsIsNotSafe(t *testing.T) {
+	requireNotSafe(t, scenarioLines("protocol client-server ack=no; servers S1 S2; clients C1; "+
+		"schedule by-hand; C1 sends m1; explore"), 0)
 }

@@ -146,6 +146,10 @@ var safetySearches = []safetySearch{
 	},
 }
 
+// partialRepairs lists the protocols that cure the fault of their search, but go wrong with another.
+// No search calls them safe, so they must finish without a violation.
+var partialRepairs = []string{"wait-for-learn", "textbook-log reads=lease"}
+
 // weakDesignPages lists the pages that show a design's weakness without an `expect breaks` line.
 var weakDesignPages = []string{
 	"paxos.order", "paxos.one-server", "systems.two-phase-commit", "systems.locks",
@@ -175,7 +179,12 @@ func (r safetySearch) run(t *testing.T, protocol string) (*scenario.Search, bool
 	v, err := scenario.RunFile(f, scenario.Choice{Search: scenario.Bounds{States: 300_000}})
 	require.NoError(t, err)
 	t.Logf("%s: %s", protocol, v.First.Expectations[0].Detail)
-	return v.First.Searches[0], v.Passed
+
+	s := v.First.Searches[0]
+	if slices.Contains(partialRepairs, protocol) {
+		return s, s.Complete() && len(s.Breaks) == 0
+	}
+	return s, v.Passed
 }
 
 func TestProtocolFixesTaughtInLessonsPassModelChecking(t *testing.T) {

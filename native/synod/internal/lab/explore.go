@@ -56,9 +56,10 @@ The search is exhaustive and exact within the bounds of its explore line, and pr
 beyond them. A violation is printed as the shortest scenario that the search has for it. Ctrl-C
 ends a search and prints the results so far.
 
-Broken rules. A protocol with an option that breaks a rule is never called safe. If the search
-finds no violation, the result is "unknown", which fails. If a node may restart, answers=early
-makes writes take time, and wiped=votes lets a restart wipe an acceptor's disk.
+Broken rules. A protocol that is flawed by design, such as two-servers, or has an option that
+breaks a rule is never called safe. If the search finds no violation, the result is "unknown",
+which fails. If a node may restart, answers=early makes writes take time, and wiped=votes lets a
+restart wipe an acceptor's disk.
 
 Quick and full search. Each search first takes shortcuts: it deals the proposal numbers to the
 proposers in turn, limits their reuse, and may deliver no votes. If it finds nothing, and the
