@@ -21,6 +21,10 @@ export function run(source: Source, options?: RunOptions): Promise<Verdict>;
 /**
  * Runs a scenario and its searches, like `synod explore --json`. It yields to the event loop
  * about every 30 ms, and uses only one thread.
+ *
+ * Without an `explore` line, each case gets up to four searches from its beginning, and `states`
+ * defaults to 1,000,000. The scenario then passes only if every search finishes and is safe, and
+ * the run itself violates nothing.
  */
 export function explore(source: Source, options?: ExploreOptions): Promise<Verdict>;
 
@@ -260,7 +264,7 @@ export interface Exploration {
    * if the answer is `unknown`.
    */
   safe: boolean;
-  /** Names the option that breaks a rule, if the search has ended without a violation, or is "". */
+  /** Names the broken rule or flawed protocol, if the search has found no violation, or is "". */
   unknown: string;
   over: boolean;
   /** True if the search visited every state within the bounds of the `explore` line. */

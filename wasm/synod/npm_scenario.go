@@ -55,10 +55,11 @@ var resumeScenarioCoroutine func() (runStatus, bool)
 
 // openScenarioFile prepares to execute all runs of a scenario. The input is the optional name of
 // one `case` section to run, a zero byte, and the scenario's text. If the caller stops calling
-// advanceScenarioFile before the end, the instance never frees that scenario's memory.
+// advanceScenarioFile before the end, the instance never frees that scenario's memory. With
+// mustSearch, a scenario without an `explore` line is searched too.
 //
 //go:wasmexport openFile
-func openScenarioFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
+func openScenarioFile(n, states, bytes uint32, actors, symmetry, mustSearch bool) uint32 {
 	name, rest, _ := strings.Cut(inputText(n), "\x00")
 	f, err := scenario.Parse("", rest, scenario.Known())
 	if err != nil {
@@ -81,7 +82,12 @@ func openScenarioFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 			}
 		}
 
-		v, err := scenario.RunFile(f, scenario.Choice{Case: name, Search: bounds, Advance: advance})
+		choice := scenario.Choice{Case: name, Search: bounds, Advance: advance}
+		v, err := scenario.RunFile(f, choice)
+		// A run that passes says nothing about other orders of events, so a search must decide.
+		if err == nil && mustSearch && v.Passed && !hasSearches(v) {
+			err = searchEachCase(f, choice, v)
+		}
 		session.simulation = nil
 		if err != nil {
 			setErrorResult(err)

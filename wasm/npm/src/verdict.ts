@@ -19,10 +19,17 @@ const TURN_MS = 30;
  */
 const TURN_SLICES = 64;
 
-function begin(core: Instance, text: string, options: api.ExploreOptions): void {
+/** With `mustSearch`, a scenario without an `explore` line is searched too. */
+function begin(
+  core: Instance,
+  text: string,
+  options: api.ExploreOptions,
+  mustSearch: boolean,
+): void {
   const { states = 0, actors = false, symmetry = false } = options;
   const size = core.input(`${options.case ?? ""}\0${text}`);
-  callOrThrow(core, "openFile", size, states, tableBytes(options.bytes), +actors, +symmetry);
+  const bytes = tableBytes(options.bytes);
+  callOrThrow(core, "openFile", size, states, bytes, +actors, +symmetry, +mustSearch);
 }
 
 /**
@@ -47,7 +54,7 @@ export const run: typeof api.run = async (source, options = {}) => {
   const scenario = await read(source, maxBytes);
   const link = await linkTo(scenario, {}, options.publicUrl);
   return withCore((core) => {
-    begin(core, scenario.text, options);
+    begin(core, scenario.text, options, false);
     for (;;) {
       const verdict = advance(core);
       if (verdict) return { ...verdict, link };
@@ -77,7 +84,7 @@ async function runInSlices(
   options: api.ExploreOptions,
 ): Promise<api.Verdict> {
   const { onProgress, signal } = options;
-  begin(core, text, options);
+  begin(core, text, options, true);
   // At first, do little work before yielding, so that even a small search reports progress.
   for (let slices = 1; ; slices = Math.min(2 * slices, TURN_SLICES)) {
     signal?.throwIfAborted();

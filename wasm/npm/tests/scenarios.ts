@@ -95,6 +95,30 @@ export async function searchReportsProgressAndCanBeAborted(): Promise<void> {
   holds((await svg(VAST)).startsWith("<svg"), "a picture waits for no search");
 }
 
+export async function scenarioWithoutAnExploreLineIsSearched(): Promise<void> {
+  const lucky = (protocol: string): string =>
+    `protocol ${protocol}\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red\n`;
+
+  holds((await run(lucky("textbook quorum=1"))).passed, "the run alone passes");
+  const broken = await explore(lucky("textbook quorum=1"));
+  equal([broken.passed, broken.cases[0]?.passed], [false, false], "a search finds a violation");
+  const { checks } = await run(broken.explorations.at(-1)!.counterexample);
+  holds(checks.map((check) => check.status).includes("breaks"), "its counterexample fails");
+
+  const cut = await explore(lucky("paxos"), { states: 10 });
+  equal([cut.passed, cut.explorations.length], [false, 4], "unfinished searches do not pass");
+
+  const vote = "protocol vote\nproposers P1\nacceptors A1\ncase a one\nP1 proposes red\n";
+  const { passed, cases } = await explore(`${vote}case b two\nP1 proposes blue\n`);
+  equal([passed, ...cases.map((c) => c.explorations.length)], [true, 4, 4], "each case is safe");
+
+  const own = await explore("M-05", { states: 10 });
+  holds(own.cases[0]!.violations.length > 0, "the run's own violation is reported");
+
+  const flawed = await explore("protocol two-servers\nservers S1 S2\nclients C1\n");
+  holds(!flawed.passed && flawed.explorations[0]!.unknown !== "", "an unknown answer fails");
+}
+
 export async function badInputIsRefusedWithoutSideEffects(): Promise<void> {
   const before = await run("K-15");
   for (const call of [run, explore, svg, link]) {
