@@ -78,7 +78,7 @@ func TestInvalidJSONBodyIsRefused(t *testing.T) {
 }
 
 func TestHandlerReadsAScenarioOrLinkInAnyEncoding(t *testing.T) {
-	const text = "title Grüße\nprotocol paxos\n"
+	const text = "title Grüße \ufffd\nprotocol paxos\n"
 	wide := "\xff\xfe"
 	for _, unit := range utf16.Encode([]rune(text)) {
 		wide += string([]byte{byte(unit), byte(unit >> 8)})

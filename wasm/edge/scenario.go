@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -55,11 +56,22 @@ func decodeBody(body []byte) (string, error) {
 		return "", err
 	}
 	plain, err := scenario.Decode(string(text))
-	// The decoder puts U+FFFD in place of broken UTF-16. In UTF-8, the author has written it.
-	if err == nil && strings.ContainsRune(plain, utf8.RuneError) && !utf8.Valid(body) {
+	// The decoder puts U+FFFD in place of broken UTF-16, but the author may also have written it.
+	if err == nil && strings.ContainsRune(plain, utf8.RuneError) && !isLossless(body, text) {
 		return "", errors.New("the body is invalid UTF-16; send it as UTF-8")
 	}
 	return plain, err
+}
+
+// isLossless reports whether decoding a body to text has replaced nothing.
+func isLossless(body, text []byte) bool {
+	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
+		encoded, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes(text)
+		if err == nil && bytes.Equal(encoded, body) {
+			return true
+		}
+	}
+	return utf8.Valid(body)
 }
 
 // scenarioFromLink returns the text of the scenario in a link.
