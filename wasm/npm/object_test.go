@@ -37,6 +37,23 @@ func TestSimulationKitRunsAClassThatImportsTheRuntime(t *testing.T) {
 	require.Regexp(t, `commands: [1-9]`, output)
 }
 
+func TestSimulationKitRejectsStorageInAPromiseCallback(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	write(t, dir, "test.js", `import { simulateObject } from "`+packageName+`/testing";
+		for (const wait of [() => null, () => crypto.subtle.digest("SHA-256", new Uint8Array())]) {
+			class Careless {
+				constructor(ctx) { this.kv = ctx.storage.kv; }
+				async #save() { await wait(); this.kv.put("a", 1); }
+				save() { this.#save(); }
+			}
+			await simulateObject({ class: Careless, call: () => ["save"], runs: 1 })
+				.catch((error) => console.log(String(error).split("\n")[0]));
+		}`)
+	require.Regexp(t, `^(SimulationError: .* after the method has returned.*\s*){2}$`,
+		run(t, dir, "node", "test.js"))
+}
+
 func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)
@@ -65,6 +82,10 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	invoke("/group/move", `0, "oc"`)
 	require.Equal(t, "opera,A1", invoke("/describe", ""))
 	require.Empty(t, invoke("/group/status", "").(map[string]any)["problems"])
+
+	require.Contains(t, invoke("/misuse", `"late"`), "its storage after the method has returned")
+	require.Equal(t, "opera,A1", invoke("/describe", ""))
+	require.Len(t, invoke("/group/status", "").(map[string]any)["problems"], 1)
 
 	require.Equal(t, "changed,changed,changed,live,1012", invoke("/follow", ""))
 }

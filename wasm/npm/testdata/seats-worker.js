@@ -32,8 +32,14 @@ class Seats extends DurableObject {
       imported: () => importedEnv.SEATS.getByName("other"),
       sql: () => this.ctx.storage.sql,
       sockets: () => this.ctx.getTags(),
+      late: () => this.#saveLater(),
     };
     uses[name]();
+  }
+
+  async #saveLater() {
+    await null;
+    this.kv.put("late", true);
   }
 }
 

@@ -9,18 +9,30 @@ import { Cloner } from "./cloner";
 const SENDING =
   "a message would leave before the writes are stored; return what is needed, and let the caller send it";
 
-/** The call that is running. There is at most one, because methods are synchronous. */
-let running: { owner: object; refusal?: TypeError } | undefined;
+/** Stands for the instances that share a storage. */
+export interface Owner {
+  /** Is called when code uses the storage or a binding although no call is running. */
+  onLateUse(error: TypeError): void;
+}
 
-export function refuse(what: string, remedy: string): never {
+/** The call that is running. There is at most one, because methods are synchronous. */
+let running: { owner: Owner; refusal?: TypeError } | undefined;
+
+export function refuse(what: string, remedy: string, owner?: Owner): never {
   const error = new TypeError(`a replicated class cannot use ${what}: ${remedy}`);
   if (running) running.refusal ??= error;
+  // The error will probably only reject a promise that nobody awaits.
+  else owner?.onLateUse(error);
   throw error;
 }
 
-export function checkRunning(owner: object): void {
-  if (running?.owner !== owner)
-    refuse("its storage after the method has returned", "do the work in the method itself");
+export function checkRunning(owner: Owner): void {
+  if (running?.owner === owner) return;
+  refuse(
+    "its storage after the method has returned",
+    "do the work in the method itself, not after an await or in a promise callback",
+    owner,
+  );
 }
 
 /** Encodes a value. The path of an unstorable part may quote the state, so it is only logged. */
@@ -38,36 +50,41 @@ export function encodeValue(value: unknown, name: string): string {
 }
 
 /** Returns a stand-in that can be kept in a field, but not used. */
-export function blocked(name: string, target: object = {}): object {
-  const trap = () => refuse(name, SENDING);
+function blocked(name: string, owner?: Owner, target: object = {}): object {
+  const trap = () => refuse(name, SENDING, owner);
   return new Proxy(target, { get: trap, apply: trap, construct: trap });
 }
 
-/** Keeps the variables and secrets of a Worker, and blocks its other bindings. */
-export function withoutBindings(env: object): object {
-  const isData = (value: unknown) => isPlainJson(value) || bytesOf(Object(value));
-  return Object.fromEntries(
-    Object.entries(env).map(([name, v]) => [name, isData(v) ? v : blocked(`env.${name}`)]),
-  );
+export interface Bindings {
+  env: object;
+  exports: object;
 }
 
-export const BLOCKED_EXPORTS = blocked("the Worker's exports");
+/** Keeps the variables and secrets of a Worker, and blocks its other bindings. */
+export function blockBindings(env: object, owner: Owner): Bindings {
+  const isData = (value: unknown) => isPlainJson(value) || bytesOf(Object(value));
+  const entries = Object.entries(env).map(([name, value]) => [
+    name,
+    isData(value) ? value : blocked(`env.${name}`, owner),
+  ]);
+  return { env: Object.fromEntries(entries), exports: blocked("the Worker's exports", owner) };
+}
 
 const SENDERS = "fetch setTimeout setInterval scheduler caches WebSocket EventSource".split(" ");
 const BLOCKED_GLOBALS = SENDERS.map(
-  (name): Replacement => [globalThis, name, blocked(name, class {})],
+  (name): Replacement => [globalThis, name, blocked(name, undefined, class {})],
 );
 
 if (globalThis.navigator)
-  BLOCKED_GLOBALS.push([navigator, "sendBeacon", blocked("sendBeacon", class {})]);
+  BLOCKED_GLOBALS.push([navigator, "sendBeacon", blocked("sendBeacon", undefined, class {})]);
 
-/** Runs the user's code on the storage of `owner`. `env` also replaces the one that it can import. */
-export function confine<T>(owner: object, env: object, work: () => T): T {
+/** Runs the user's code on the storage of `owner`. The bindings replace those that it can import. */
+export function confine<T>(owner: Owner, { env, exports }: Bindings, work: () => T): T {
   const call: typeof running = { owner };
   running = call;
   try {
     const result = withReplaced(BLOCKED_GLOBALS, () =>
-      workers.withEnvAndExports(env, BLOCKED_EXPORTS, work),
+      workers.withEnvAndExports(env, exports, work),
     );
     if (call.refusal) throw call.refusal;
     return result;

@@ -1,7 +1,7 @@
 // The `ctx` that a replicated class gets. Whatever it does not offer is refused with a remedy.
 
 import { MAX_TIME } from "../replicated/timers";
-import { BLOCKED_EXPORTS, checkRunning, refuse } from "./confine";
+import { checkRunning, refuse } from "./confine";
 import type { Draft } from "./draft";
 import { createKv } from "./kv";
 
@@ -53,15 +53,20 @@ function createStorage(draft: Draft, hasAlarm: boolean): object {
     get: (_, name) =>
       typeof name === "symbol" || name in storage
         ? Reflect.get(storage, name)
-        : refuse(`ctx.storage.${name}`, REMEDIES[name] ?? USE_KV),
+        : refuse(`ctx.storage.${name}`, REMEDIES[name] ?? USE_KV, draft),
   });
 }
 
-export function createContext(real: object, id: object, draft: Draft, hasAlarm: boolean): object {
+export function createContext(
+  real: object,
+  { id, exports }: { id: object; exports: object },
+  draft: Draft,
+  hasAlarm: boolean,
+): object {
   const offered = {
     id,
     props: Reflect.get(real, "props"),
-    exports: BLOCKED_EXPORTS,
+    exports,
     storage: createStorage(draft, hasAlarm),
   };
   // The constructor of DurableObject accepts only the runtime's context, or an object that inherits
@@ -72,7 +77,7 @@ export function createContext(real: object, id: object, draft: Draft, hasAlarm: 
   for (const name of names) {
     if (Object.hasOwn(context, name)) continue;
     const get = () =>
-      refuse(`ctx.${name}`, REMEDIES[name] ?? "do that in a plain Durable Object");
+      refuse(`ctx.${name}`, REMEDIES[name] ?? "do that in a plain Durable Object", draft);
     Object.defineProperty(context, name, { get });
   }
   return context;

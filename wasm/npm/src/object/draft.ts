@@ -1,17 +1,21 @@
 // The state as the leader's calls see it: the table, overlaid with writes that are not chosen yet.
 
-import { type Alarm, storedBytes, type Write } from "./format";
+import type { Owner } from "./confine";
+import { type Alarm, type Effect, storedBytes, type Write } from "./format";
 import { precedes, SortedMap } from "./sorted";
 import type { Table } from "./table";
 
-export class Draft {
+export class Draft implements Owner {
   alarm: Alarm | null;
   bytes: number;
   private overlay = new SortedMap<Write>();
   /** For each write of the running call, the text and the part of the overlay that it replaced. */
   private journal: [key: string, text: string | null, write: Write | undefined][] = [];
 
-  constructor(private table: Table) {
+  constructor(
+    private table: Table,
+    readonly onLateUse: Owner["onLateUse"],
+  ) {
     this.alarm = table.alarm;
     this.bytes = table.bytes;
   }
@@ -63,6 +67,16 @@ export class Draft {
 
   endCall(): void {
     this.journal = [];
+  }
+
+  /** Takes over an effect that was made on another draft. */
+  adopt({ writes, alarm }: Effect): void {
+    for (const write of writes) {
+      const [key, text] = write;
+      this.bytes += storedBytes(key, text) - storedBytes(key, this.get(key));
+      this.overlay.set(key, write);
+    }
+    if (alarm !== undefined) this.alarm = alarm;
   }
 
   /** Forgets writes that the table now has, unless a later call has replaced them. */

@@ -1,7 +1,7 @@
 // Connects the machine to a replica that is awake. On the leader, it decides when calls may run.
 
 import type * as hooks from "../replicated/effects";
-import { type Entry, type Id, readEntry } from "../replicated/entry";
+import { type Id, readEntry } from "../replicated/entry";
 import type { Flags, Frame } from "../replicated/links";
 import type { Member } from "../replicated/member";
 import type { Outcome } from "../replicated/outcome";
@@ -9,8 +9,9 @@ import { toText } from "../replicated/parts";
 import { MAX_REQUESTS } from "../replicated/requests";
 import { Answers } from "./answers";
 import { mayRun, successor } from "./builds";
+import type { LateUses } from "./late";
 import type { Listeners } from "./listeners";
-import { Pipeline } from "./pipeline";
+import { Pipeline, type Request } from "./pipeline";
 import type { Program } from "./runner";
 import type { Table } from "./table";
 
@@ -21,7 +22,7 @@ const NO_BUILD =
   "run the same version; finish the deploy or roll it back";
 
 export class Executor implements hooks.Executor {
-  private queue = new Map<string, [from: number, Entry]>();
+  private queue = new Map<string, Request>();
   private answers = new Answers();
   private pipeline: Pipeline | undefined;
   /** The last slot that this replica had voted in when it began to lead. */
@@ -34,6 +35,7 @@ export class Executor implements hooks.Executor {
     private listeners: Listeners,
     private member: Member,
     private outlet: hooks.Outlet,
+    private lateUses: LateUses,
   ) {}
 
   get flag(): Flags["build"] {
@@ -44,7 +46,7 @@ export class Executor implements hooks.Executor {
   get problems(): string[] {
     const { table, program } = this;
     const { status, peers } = this.member;
-    const problems: string[] = [];
+    const { problems } = this.lateUses;
     // All replicas would say the same.
     if (status.role !== "leader") return problems;
     if (table.alarm?.error !== undefined)
@@ -61,7 +63,7 @@ export class Executor implements hooks.Executor {
     const entry = readEntry(bytes);
     const isCall = entry.action ? entry.action.kind === "tick" : entry.checkAfter === undefined;
     if (isCall && this.queue.size < 3 * MAX_REQUESTS)
-      this.queue.set(String(entry.id), [from, entry]);
+      this.queue.set(String(entry.id), { from, entry, bytes });
     return isCall;
   }
 
@@ -81,17 +83,14 @@ export class Executor implements hooks.Executor {
       this.inherited = log.lastSlot;
     }
     if (!this.pipeline?.settle()) this.pipeline = undefined;
-    this.pipeline?.flush();
+    this.pipeline?.endBatch();
+    if (this.pipeline && !this.pipeline.flush()) return;
+    if (!queue.size && !this.pipeline?.hasSuspects) return;
     // A call that ran before the inherited effects would only have to run again.
-    if (!queue.size || log.delivered < this.inherited || !this.mayRunOrHandOver()) return;
+    if (log.delivered < this.inherited || !this.mayRunOrHandOver()) return;
 
     this.pipeline ??= new Pipeline(this.program, table, state, this.outlet);
-    for (const [id, call] of queue) {
-      if (!this.pipeline.flush()) return;
-      queue.delete(id);
-      this.pipeline.add(...call);
-    }
-    this.pipeline.flush();
+    this.pipeline.startBatch(queue);
   }
 
   afterTurn(): void {

@@ -13,9 +13,9 @@ import type { Home, Member } from "../replicated/member";
 import { Replicated } from "../replicated/object";
 import type { Outcome } from "../replicated/outcome";
 import { findBuild } from "./builds";
-import { withoutBindings } from "./confine";
 import { Executor } from "./executor";
 import { type Effect, FORMAT_VERSION, type Saved } from "./format";
+import { LateUses } from "./late";
 import { type HibernatingState, hangUp, Listeners } from "./listeners";
 import { type Class, methodsOf } from "./methods";
 import type { Program } from "./runner";
@@ -45,15 +45,18 @@ class Machine implements Effects {
     return this.table.commit(command as Effect);
   }
 
-  start(member: Member, { address }: Home, outlet: Outlet): Executor {
-    const program = {
+  start(member: Member, { address, store }: Home, outlet: Outlet): Executor {
+    const build = findBuild(this.env);
+    const lateUses = new LateUses(this.user.Class.name, build, store);
+    const program: Program = {
       ...this.user,
       ctx: this.ctx,
       id: address.plainId,
-      env: withoutBindings(this.env),
-      build: findBuild(this.env),
+      env: this.env,
+      build,
+      reportLateUse: (error) => lateUses.report(error),
     };
-    return new Executor(program, this.table, this.listeners, member, outlet);
+    return new Executor(program, this.table, this.listeners, member, outlet, lateUses);
   }
 
   dismissListeners(): void {

@@ -4,7 +4,7 @@
 
 import { randomId } from "../replicated/address";
 import { EXACT, failure, messageOf, type Outcome } from "../replicated/outcome";
-import { confine, encodeValue, refuse } from "./confine";
+import { type Bindings, blockBindings, confine, encodeValue, refuse } from "./confine";
 import { createContext } from "./context";
 import { Draft } from "./draft";
 import {
@@ -32,6 +32,8 @@ export interface Program {
   id: object;
   env: object;
   build: string;
+  /** Tells the operator that the class has used its storage or a binding outside a call. */
+  reportLateUse(error: TypeError): void;
 }
 
 function checkLimit(what: string, bytes: number, limit: number): void {
@@ -45,18 +47,37 @@ export class Runner {
   readonly draft: Draft;
   /** The identity of the state after the last run. */
   head: number;
+  /** The first error of code that ran outside a call. After it, no instance can be trusted. */
+  lateUse: TypeError | undefined;
+  /** The error for which the last run was undone, if it was. */
+  refusal: unknown;
   private instance: object | undefined;
+  private bindings: Bindings;
 
   constructor(
     private program: Program,
     private table: Table,
   ) {
-    this.draft = new Draft(table);
+    this.draft = new Draft(table, (error) => {
+      if (this.lateUse) return;
+      this.lateUse = error;
+      program.reportLateUse(error);
+    });
+    this.bindings = blockBindings(program.env, this.draft);
     this.head = table.head;
   }
 
-  /** The result of a call with an idempotency key must be stored, even if it writes nothing. */
-  call(method: string, args: unknown[], hasKey: boolean): Effect {
+  /** Continues after an effect that another runner has made. */
+  adopt(effect: Effect): void {
+    this.draft.adopt(effect);
+    this.head = effect.head;
+  }
+
+  /**
+   * The result of a call with an idempotency key must be stored, even if it writes nothing. With a
+   * `fault`, the call fails with that error instead of running.
+   */
+  call(method: string, args: unknown[], hasKey: boolean, fault?: unknown): Effect {
     const { Class, methods } = this.program;
     if (method === "alarm" || !methods.has(method))
       return this.finish(
@@ -64,22 +85,26 @@ export class Runner {
         failure(new TypeError(`${Class.name} has no method ${method} to call`)),
       );
     const { alarm } = this.draft;
-    const { writes, outcome } = this.run(() => this.invoke(method, args), hasKey);
+    const { writes, outcome } = this.run(() => this.invoke(method, args), hasKey, fault);
     return this.finish(writes, outcome, alarm);
   }
 
-  /** Runs the alarm, if it is due. */
-  ring(): Effect | undefined {
+  /** Runs the alarm, if it is due. With a `fault`, it fails with that error instead. */
+  ring(fault?: unknown): Effect | undefined {
     const { draft } = this;
     const { alarm } = draft;
     if (!alarm || alarm.at > Date.now()) return undefined;
     const { setFor: scheduledTime = alarm.at, retries: retryCount } = alarm;
-    const { writes, outcome, thrown } = this.run(() => {
-      // As in a plain object, a constructor that sets the alarm cancels this run.
-      if (draft.alarm !== alarm) return;
-      draft.alarm = null;
-      this.invoke("alarm", [{ scheduledTime, retryCount, isRetry: retryCount > 0 }]);
-    }, false);
+    const { writes, outcome, thrown } = this.run(
+      () => {
+        // As in a plain object, a constructor that sets the alarm cancels this run.
+        if (draft.alarm !== alarm) return;
+        draft.alarm = null;
+        this.invoke("alarm", [{ scheduledTime, retryCount, isRetry: retryCount > 0 }]);
+      },
+      false,
+      fault,
+    );
 
     if (thrown) {
       const error = messageOf(outcome).slice(0, MAX_ERROR_CHARACTERS);
@@ -93,13 +118,15 @@ export class Runner {
   }
 
   /** A method that throws keeps its writes. After a refusal or past a limit, nothing is kept. */
-  private run(work: () => unknown, hasKey: boolean) {
-    const { draft, program } = this;
+  private run(work: () => unknown, hasKey: boolean, fault: unknown) {
+    const { draft } = this;
     const { bytes, alarm } = draft;
     const rollBack = draft.savepoint();
     let thrown: { error: unknown } | undefined;
+    this.refusal = undefined;
     try {
-      const outcome = confine(draft, program.env, (): Outcome => {
+      if (fault) throw fault;
+      const outcome = confine(draft, this.bindings, (): Outcome => {
         this.instance ??= this.construct();
         try {
           return EXACT + encodeValue(work(), "result");
@@ -121,6 +148,7 @@ export class Runner {
       return { writes, outcome, thrown };
     } catch (error) {
       rollBack();
+      this.refusal = error;
       this.instance = undefined; // its fields may hold what was undone
       return { writes: [], outcome: failure(error), thrown: { error } };
     } finally {
@@ -129,8 +157,9 @@ export class Runner {
   }
 
   private construct(): object {
-    const { Class, methods, ctx, id, env } = this.program;
-    return new Class(createContext(ctx, id, this.draft, methods.has("alarm")), env);
+    const { Class, methods, ctx, id } = this.program;
+    const { env, exports } = this.bindings;
+    return new Class(createContext(ctx, { id, exports }, this.draft, methods.has("alarm")), env);
   }
 
   private invoke(method: string, args: unknown[]): unknown {

@@ -68,6 +68,8 @@ interface Facts {
   /** The time of the alarm, and the query from which the object then learns its address. */
   alarm: { time: number; query: string } | null;
   trace: TraceEvent[];
+  /** A mistake of a class from `replicate`, and the Worker version that made it. */
+  lateUse: { build: string; problem: string };
   /** The replica has stopped for a recovery, after which it will have this disk ID. */
   frozen: string;
   /** The last slot that the replica knew to be chosen when it stopped. */

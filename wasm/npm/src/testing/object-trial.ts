@@ -3,13 +3,15 @@
 import { type replicate, stub } from "@synodlab/synod";
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
+import { LATE_USE } from "../object/late";
 import { Callers } from "./callers";
 import { FAULTS, reviveOldVotes } from "./faults";
 import type { Outcome } from "./history";
+import { watchCallbacks } from "./late";
 import type { Code, SimulatedObject } from "./object";
 import { type Request, recorded } from "./recorded";
 import { Runs } from "./runs";
-import { type Plan, runTrial, Trial } from "./trial";
+import { type Plan, runTrial, SimulationError, Trial } from "./trial";
 
 /** The second size needs the route for large answers, and the third needs several entries. */
 const PADDINGS: number[] = [...Array(10).fill(0), 2000, 21_000];
@@ -73,7 +75,10 @@ export interface ObjectPlan {
   replicate: typeof replicate;
 }
 
-export function runObjectTrial(plan: ObjectPlan, report: api.SimulationReport): Promise<Trial> {
+export async function runObjectTrial(
+  plan: ObjectPlan,
+  report: api.SimulationReport,
+): Promise<Trial> {
   /** The workload of each deploy so far. */
   const deploys: unknown[] = [plan.first];
   const codes = new Map<object, Code>();
@@ -127,5 +132,10 @@ export function runObjectTrial(plan: ObjectPlan, report: api.SimulationReport): 
     }
   }
 
-  return runTrial(plan as unknown as Plan, report, ObjectTrial);
+  const [trial, lateUse] = await watchCallbacks(() =>
+    runTrial(plan as unknown as Plan, report, ObjectTrial),
+  );
+  const failure = lateUse ?? trial.platform.logs.find((line) => line.includes(LATE_USE));
+  if (failure) throw new SimulationError(plan.seed, failure, trial.history.steps);
+  return trial;
 }

@@ -97,7 +97,11 @@ export function client<T = Store>({ namespace }: Platform, options: StubOptions 
 type Fetch = (send: () => Promise<unknown>, node: number) => Promise<unknown>;
 
 /** Returns a stub whose requests go through `fetch`, and cannot be canceled. */
-export function through({ namespace }: Platform, fetch: Fetch, options: StubOptions = {}) {
+export function through<T = Store>(
+  { namespace }: Platform,
+  fetch: Fetch,
+  options: StubOptions = {},
+) {
   const get = (id: ObjectId) => ({
     fetch(url: string, init: RequestInit) {
       const send = () => namespace.get(id).fetch(url, { ...init, signal: null });
@@ -105,14 +109,14 @@ export function through({ namespace }: Platform, fetch: Fetch, options: StubOpti
     },
   });
   const idFromName = (name: string) => namespace.idFromName(name);
-  return stub<Store>({ idFromName, get }, "g", options);
+  return stub<T>({ idFromName, get }, "g", options);
 }
 
 /** Returns a stub that reaches only one replica. */
-export function via(platform: Platform, node: number, options: StubOptions = {}) {
+export function via<T = Store>(platform: Platform, node: number, options: StubOptions = {}) {
   const fetch: Fetch = (send, to) =>
     to === node ? send() : Promise.reject(new Error("no route"));
-  return through(platform, fetch, options);
+  return through<T>(platform, fetch, options);
 }
 
 /** Returns the leader, and then the other two replicas. */
