@@ -87,9 +87,17 @@ func (s *Search) unknownText() string {
 // unansweredOutcome returns a failed outcome for an `explore` line whose answer is unknown, if no
 // expectation reports that. Without one, the scenario would pass as if it were safe.
 func (s *Search) unansweredOutcome() (o Outcome, ok bool) {
-	if s.Unknown() == "" || len(s.expectationOutcomes()) > 0 {
+	var detail string
+	switch {
+	case s.Unknown() != "":
+		detail = "unknown: " + s.Unknown()
+	case s.Over && !s.Complete() && s.Full != stopReasonUser && !s.exposedMistake():
+		// A violation may lie beyond the limit that has ended the search.
+		detail = s.summaryText()
+	}
+	if detail == "" || len(s.expectationOutcomes()) > 0 {
 		return Outcome{}, false
 	}
 	line := &Expect{Origin: s.Explore.Origin}
-	return Outcome{Expect: line, Judged: true, Detail: "unknown: " + s.Unknown()}, true
+	return Outcome{Expect: line, Judged: true, Detail: detail}, true
 }

@@ -238,3 +238,14 @@ func TestOneClientWithoutAcknowledgmentsIsNotSafe(t *testing.T) {
 	requireNotSafe(t, scenarioLines("protocol client-server ack=no; servers S1 S2; clients C1; "+
 		"schedule by-hand; C1 sends m1; explore"), 0)
 }
+
+func TestSearchWithoutAnExpectationFailsAtItsLimit(t *testing.T) {
+	text := scenarioLines(
+		"protocol textbook; proposers P1 P2; acceptors A1 A2 A3; explore numbers 0..1 values red blue")
+	for states, passes := range map[int]bool{100: false, 100_000: true} {
+		v, err := searchWithin(text, scenario.Bounds{States: states})
+		require.NoError(t, err)
+		require.Equal(t, passes, v.First.Searches[0].Complete())
+		require.Equal(t, passes, v.Passed)
+	}
+}

@@ -121,7 +121,7 @@ counterexample; and reached[], with text, shortest, states and way for each expe
 reachable state.
 
 The exit code is 0 if all expectations are met and no check fails unexpectedly, 1 otherwise, and
-2 for invalid input.`,
+2 for invalid input. A search without an expectation fails if a limit ends it early.`,
 		Example: `  synod explore M-50
   synod explore --actors my.synod
   synod explore --from 50 B-14
