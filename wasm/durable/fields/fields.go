@@ -12,6 +12,8 @@
 //   - The difference between nil and empty, the order of a map, and whether equal values share
 //     their memory.
 //   - The zone and the monotonic reading of a time.
+//   - The changes that package json makes to a json.RawMessage: it removes whitespace, escapes HTML
+//     characters, and turns nil into null.
 //   - The representation of a number of package math/big, or of a type that has the methods Equal
 //     and MarshalText. Their text is compared instead.
 package fields

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"container/list"
 	"context"
+	"encoding/json"
 	"log/slog"
 	"math"
 	"math/big"
@@ -90,6 +91,19 @@ func TestRepresentationAndHandlesDoNotCount(t *testing.T) {
 		"atomic.Pointer": differ(t, atomicPointer(1), atomicPointer(1)),
 	} {
 		assert.False(t, differs, name)
+	}
+}
+
+func TestRawMessageIsComparedAsJSON(t *testing.T) {
+	for _, raw := range []json.RawMessage{nil, []byte("{ \"a\": [1, 2] }\n"), []byte("\"<&>\u2028\"")} {
+		saved, err := json.MarshalIndent(raw, "", "\t")
+		require.NoError(t, err)
+		var restored json.RawMessage
+		require.NoError(t, json.Unmarshal(saved, &restored))
+		assert.False(t, differ(t, raw, restored), "%s", raw)
+	}
+	for a, b := range map[string]string{`{"a":1}`: `{"a":2}`, `"a b"`: `"ab"`, `{}`: ``, `{a`: `{b`} {
+		assert.True(t, differ(t, json.RawMessage(a), json.RawMessage(b)), a)
 	}
 }
 

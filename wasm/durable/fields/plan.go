@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding"
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strings"
@@ -83,6 +84,8 @@ func contentsFunc(t reflect.Type) func(reflect.Value) any {
 	case t == reflect.TypeFor[time.Location](), t == reflect.TypeFor[strings.Builder](),
 		t == reflect.TypeFor[bytes.Buffer]():
 		return func(p reflect.Value) any { return p.Interface().(interface{ String() string }).String() }
+	case t == reflect.TypeFor[json.RawMessage]():
+		return rawJSON
 	case t == reflect.TypeFor[sync.Map]():
 		return syncMapEntries
 	case t.PkgPath() == "sync/atomic" && strings.HasPrefix(t.Name(), "Pointer["):
@@ -97,6 +100,22 @@ func contentsFunc(t reflect.Type) func(reflect.Value) any {
 func instant(p reflect.Value) any {
 	t := p.Interface().(*time.Time)
 	return [2]int64{t.Unix(), int64(t.Nanosecond())}
+}
+
+// rawJSON hashes a message in the form in which package json writes it.
+func rawJSON(p reflect.Value) any {
+	raw := *p.Interface().(*json.RawMessage)
+	if len(raw) == 0 {
+		return hashString("null")
+	}
+
+	var compact, escaped bytes.Buffer
+	if json.Compact(&compact, raw) != nil {
+		// A snapshot in another format can hold a message that is not valid.
+		return hashBytes(raw)
+	}
+	json.HTMLEscape(&escaped, compact.Bytes())
+	return hashBytes(escaped.Bytes())
 }
 
 func syncMapEntries(p reflect.Value) any {
