@@ -8,7 +8,7 @@ import type { Machine } from "./machine";
 import { toText } from "./parts";
 
 /** An object with more properties is taken for a dictionary, whose keys are data. */
-const MAX_RECORD_PROPERTIES = 32;
+export const MAX_RECORD_PROPERTIES = 32;
 const MAX_PATHS = 1000;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** A number with more characters may not fit in a double. */
@@ -24,7 +24,7 @@ export interface Outline {
 }
 
 /** Parses one JSON value, or one on each line. It returns undefined for any other text. */
-function parseExactly(text: string): unknown[] | undefined {
+export function parseExactly(text: string): unknown[] | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   const quoteLong = (token: string) =>
     token.length > EXACT_CHARACTERS && !token.startsWith('"') ? `"${token}"` : token;

@@ -8,16 +8,13 @@
 // started. A deploy has then reached the replica first, so the peer runs the earlier code. Any other
 // difference between running replicas is for the majority to decide.
 
-import { digest, split } from "./digest";
-import { isFailure, type Outcome, resultOf } from "./outcome";
-import { extend } from "./outline";
+import type { Outcome } from "./outcome";
 import { NODES } from "./places";
+import { Results } from "./results";
 import type { Store } from "./store";
 
 /** The copies of the peers' receipts are stored after this many, at the latest. */
 const MAX_UNSTORED = 64;
-/** A result in JSON can be nested so deeply that hashing all of it would overflow the stack. */
-const MAX_HASHED_DEPTH = 300;
 
 export interface Receipt {
   /** The replica that has answered, and the slot of its last result. */
@@ -28,6 +25,8 @@ export interface Receipt {
    * whose snapshot is newer cannot compute the longest one.
    */
   sums: [after: number, sum: number][];
+  /** The properties that the results had, unless they had too many. A replay may add others. */
+  paths?: number[] | undefined;
   /** The replica's receipts up to this slot do not count, because it was outvoted. */
   voided?: number | undefined;
 }
@@ -39,23 +38,6 @@ export interface Announcement {
   broken?: Receipt | undefined;
   /** The running instance has issued `own`. */
   live?: boolean;
-}
-
-/** A correct `restore` may change the order of an object's properties, of a Map and of a Set. */
-function hashValue(value: unknown, depth: number): number {
-  const { label, children, steps = [] } = split(value);
-  const hashes = depth < MAX_HASHED_DEPTH ? children.map((c) => hashValue(c, depth + 1)) : [];
-  if (label === "Map" || label === "Set") hashes.sort((a, b) => a - b);
-  let hash = extend(1, label);
-  for (const [i, child] of hashes.entries()) hash = extend(hash, `${steps[i] ?? ""} ${child}`);
-  return hash;
-}
-
-/** An error's message may change, so only the fact of a failure counts. */
-function hashOf(slot: number, outcome: Outcome, opaque: boolean): number {
-  let content: unknown = [];
-  if (!isFailure(outcome)) content = [opaque ? outcome : hashValue(resultOf(outcome), 0)];
-  return Number.parseInt(digest([slot, content]).slice(8), 16);
 }
 
 export class Receipts {
@@ -73,9 +55,7 @@ export class Receipts {
   private heard = new Set<number>();
   private seniors = new Map<number, Receipt | undefined>();
   private live = false;
-  /** `totals[i]` is the sum of the hashes of the results up to slot `base + i`. */
-  private base = 0;
-  private totals = [0];
+  private results = new Results(0);
 
   /** `differedAt` returns the slot from which a peer's state has been known to differ. */
   constructor(
@@ -108,42 +88,38 @@ export class Receipts {
 
   /** Forgets the results up to the slot of a snapshot. */
   startAt(base: number): void {
-    const kept = this.totals.slice(base - this.base);
-    this.totals = kept.length ? kept : [0];
-    this.base = base;
+    this.results.startAt(base);
   }
 
   /** Forgets all results, because a snapshot at this slot has replaced the state. */
   restartAt(base: number): void {
-    this.totals = [0];
-    this.base = base;
+    this.results = new Results(base);
     this.lastResult = 0;
   }
 
   /** Adds the outcome of a command. It is `opaque` if it only holds bytes. */
   add(slot: number, outcome: Outcome, opaque: boolean): void {
-    const total = this.totals.at(-1)!;
-    while (this.base + this.totals.length < slot) this.totals.push(total);
-    this.totals.push((total + hashOf(slot, outcome, opaque)) >>> 0);
+    this.results.add(slot, outcome, opaque);
     this.lastResult = slot;
   }
 
   /** Stores a receipt for all results so far, unless there is one. */
   issue(): void {
-    const { node, base, lastResult: slot } = this;
+    const { node, results, lastResult: slot } = this;
+    const { base } = results;
     const own = this.latest[node];
     if (slot <= base || (own?.slot === slot && own.sums[0]?.[0] === base)) return;
     const starts = [base];
     for (let length = 1; slot - length > base; length *= 8) starts.push(slot - length);
-    const sums = starts.map((after): [number, number] => [after, this.sum(after, slot)]);
-    this.latest[node] = { node, slot, sums, voided: own?.voided };
+    const sums = starts.map((after): [number, number] => [after, results.sum(after, slot)]);
+    this.latest[node] = { node, slot, sums, paths: results.paths, voided: own?.voided };
     this.live = true;
     this.save();
   }
 
   /** Stores this replica's receipt again, if a new snapshot has made its longest sum useless. */
   renew(): void {
-    if (this.live && this.latest[this.node]!.slot > this.base) this.issue();
+    if (this.live && this.latest[this.node]!.slot > this.results.base) this.issue();
   }
 
   /** Withdraws this replica's receipts, so that the correct code can replay its commands. */
@@ -196,7 +172,7 @@ export class Receipts {
   /** Stores the copy of a peer's receipt, unless a check at `checkedSlot` has superseded it. */
   keep(peer: number, checkedSlot: number): void {
     const slot = this.latest[peer]?.slot ?? 0;
-    if (slot > Math.max(this.storedSlots[peer]!, checkedSlot, this.base)) this.save();
+    if (slot > Math.max(this.storedSlots[peer]!, checkedSlot, this.results.base)) this.save();
   }
 
   /** Drops the receipts that a peer has withdrawn. */
@@ -211,17 +187,14 @@ export class Receipts {
     this.save();
   }
 
-  private holds({ node, slot, sums }: Receipt): boolean {
+  private holds({ node, slot, sums, paths }: Receipt): boolean {
+    const { results } = this;
     // Results that began from different states prove nothing about the code.
     const differedAt = this.differedAt(node) ?? Number.POSITIVE_INFINITY;
     return sums.every(
-      ([after, sum]) => after < this.base || after >= differedAt || sum === this.sum(after, slot),
+      ([after, sum]) =>
+        after < results.base || after >= differedAt || sum === results.sum(after, slot, paths),
     );
-  }
-
-  private sum(after: number, slot: number): number {
-    const totalAt = (at: number) => this.totals[at - this.base] ?? this.totals.at(-1)!;
-    return (totalAt(slot) - totalAt(after)) >>> 0;
   }
 
   private save(): void {

@@ -157,6 +157,19 @@ for (const [name, Base] of Object.entries<typeof V0>({ V0, V1 })) {
     await rig.expect([SECRET, "a"]);
   });
 
+  // The replicas cannot tell this from a faulty deploy that has reached replica 2 first.
+  scenario(`${name} needs a recovery if two replicas stored a wrong state`, Base, async (rig) => {
+    await saveSecret(rig);
+    rig.deploy(Shouting, [0, 1]);
+    await rig.via(0).propose(add("a"));
+    await rig.fillLog();
+    rig.deploy(Base);
+    await expectRefusal(rig, [0, 1]);
+    assert.deepEqual(await rig.group.read(), [SECRET, "a"]);
+    await rig.group.recover(2);
+    await rig.expect([SECRET, "a"]);
+  });
+
   scenario(`${name} compares a replayed state before it answers`, Base, async (rig, p) => {
     await saveSecret(rig);
     await rig.via(0).propose(add("a"));
