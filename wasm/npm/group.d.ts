@@ -119,7 +119,7 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
    */
   propose<Result = unknown>(
     command: Command,
-    options: { key?: string | undefined },
+    options: { key?: string | null | undefined },
   ): Promise<Result>;
   propose<Result = unknown>(command: Command): Promise<Result>;
   /**

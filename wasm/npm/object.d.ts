@@ -64,8 +64,9 @@ export interface StubOptions extends GroupOptions {
   /**
    * An idempotency key of up to 256 characters. For ten minutes, the same call with the same key
    * gets the first result or error, without running the method. Another call with it is a TypeError.
+   * Null, as from `headers.get()`, counts as no key.
    */
-  key?: string | undefined;
+  key?: string | null | undefined;
 }
 
 /**
@@ -87,7 +88,8 @@ export function stub<T = never, Namespace extends object = object>(
  *
  * The socket gets the text "changed" at once, and again after calls or alarms have changed a key.
  * Several changes may share one notice. It gets "pong" if it sends "ping", and nothing else. When it
- * could miss a change, it closes with code 1012, and the browser should connect again.
+ * could miss a change, it closes with code 1012, and the browser should connect again. It should
+ * do so after any other close too.
  */
 export function listen(
   namespace: object,

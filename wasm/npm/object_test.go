@@ -79,6 +79,7 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	for _, method := range []string{"hold", "save", "restore"} {
 		require.Contains(t, invoke("/raw/"+method, ""), "does not implement", method)
 	}
+	require.Contains(t, invoke("/fetch", ""), "stub()")
 	invoke("/group/move", `0, "oc"`)
 	require.Equal(t, "opera,A1", invoke("/describe", ""))
 	require.Empty(t, invoke("/group/status", "").(map[string]any)["problems"])
@@ -88,4 +89,29 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	require.Len(t, invoke("/group/status", "").(map[string]any)["problems"], 1)
 
 	require.Equal(t, "changed,changed,changed,live,1012", invoke("/follow", ""))
+}
+
+func TestMistakesInTheSetupOfAClassNameTheirRemedy(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	code, err := os.ReadFile("testdata/seats-worker.js")
+	require.NoError(t, err)
+	write(t, dir, "plain.js", strings.Replace(string(code), "replicate(Seats)", "Seats", 1))
+	write(t, dir, "worker.js", string(code))
+
+	d := newDurableHost(t, filepath.Join(dir, "plain.js"), "SEATS")
+	answer, err := call[string](d, "/describe", "[]")
+	require.NoError(t, err)
+	require.Regexp(t, `^GroupError: .* must extend replicate\(`, answer)
+
+	// This is the storage of a class under new_classes.
+	d = newDurableHost(t, filepath.Join(dir, "worker.js"), "SEATS")
+	d.kill()
+	config, err := os.ReadFile(filepath.Join(d.dir, "config.capnp"))
+	require.NoError(t, err)
+	write(t, d.dir, "config.capnp", strings.Replace(string(config), ", enableSql = true", "", 1))
+	d.start()
+	answer, err = call[string](d, "/describe", "[]")
+	require.NoError(t, err)
+	require.Regexp(t, `^GroupError: .* new_sqlite_classes`, answer)
 }

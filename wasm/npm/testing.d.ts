@@ -53,11 +53,14 @@ export interface SimulationOptions<A extends Replicated = Replicated, B extends 
 /**
  * Runs a plain class under `replicate`, with the faults of `simulate`. Each run deploys gradually,
  * rolls back gradually and deploys at once, and repeats some calls with an idempotency key. It covers
- * about two minutes of virtual time. It rejects with a SimulationError at the first seed that fails.
- * A run fails unless all of the following hold:
+ * about two minutes of virtual time, and a month more if an alarm is still set. It rejects with a
+ * SimulationError at the first seed that fails, or if no call in any run succeeds. A run fails
+ * unless all of the following hold:
  *
  * - The calls are linearizable: one run of each counts, on the keys that the one before it left.
  * - No call is refused or exceeds a limit, and the invariant holds.
+ * - Each method that `call` names exists, the alarm never throws, and no promise callback uses the
+ *   storage.
  * - Old code never follows new code without a rollback.
  * - After the faults, `status()` reports no problems, and any two objects can answer.
  *
@@ -66,7 +69,12 @@ export interface SimulationOptions<A extends Replicated = Replicated, B extends 
  */
 export function simulateObject<A extends object, B extends object = A>(
   options: ObjectSimulationOptions<A, B>,
-): Promise<Omit<SimulationReport, "restores">>;
+): Promise<ObjectSimulationReport>;
+
+export interface ObjectSimulationReport extends Omit<SimulationReport, "restores"> {
+  /** The message with which the most calls were rejected, if any were. */
+  commonestError?: string;
+}
 
 /** The name of a method of `T`, followed by its arguments. */
 export type CallOf<T> = object extends T

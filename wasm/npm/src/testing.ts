@@ -4,7 +4,7 @@ import { replicate } from "@synodlab/synod";
 import type * as api from "@synodlab/synod/testing";
 import { check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
 import { type ObjectPlan, runObjectTrial } from "./testing/object-trial";
-import { emptyReport, runTrial, SleepingTrial } from "./testing/trial";
+import { emptyReport, runTrial, SimulationError, SleepingTrial } from "./testing/trial";
 
 export { SimulationError } from "./testing/trial";
 
@@ -52,10 +52,21 @@ export const simulateObject: typeof api.simulateObject = async (options) => {
     replicate<object>(workload.class); // refuses a class that cannot be replicated
   }
   const report = emptyReport();
-  for (let run = 0; run < runs; run++)
-    await runObjectTrial({ seed: seed + run, first, next, env, replicate } as ObjectPlan, report);
+  const errors = new Map<string, number>();
+  let firstSteps: string[] | undefined;
+  for (let run = 0; run < runs; run++) {
+    const plan = { seed: seed + run, first, next, env, replicate } as ObjectPlan;
+    const { history } = await runObjectTrial(plan, report, errors);
+    firstSteps ??= history.steps;
+  }
+
+  const [commonestError] = [...errors].sort((a, b) => b[1] - a[1])[0] ?? [];
+  if (!report.commands && !report.reads) {
+    const failure = `no call has succeeded; the commonest error is: ${commonestError}`;
+    throw new SimulationError(seed, failure, firstSteps!);
+  }
   const { restores: _, ...totals } = report;
-  return totals;
+  return commonestError === undefined ? totals : { ...totals, commonestError };
 };
 
 export const simulate: typeof api.simulate = async (options) => {

@@ -69,6 +69,7 @@ async function answer(path, args, env) {
   const [, first, second] = path.split("/");
   if (first === "follow") return follow(env);
   if (first === "group") return group(env.SEATS, "opera")[second](...args);
+  if (first === "fetch") return (await env.SEATS.getByName("opera").fetch("http://a")).text();
   if (first === "raw") return env.SEATS.getByName("opera/0")[second](...args);
   return stub(env.SEATS, "opera")[first](...args);
 }

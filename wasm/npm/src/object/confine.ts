@@ -4,10 +4,11 @@
 import * as workers from "../replicated/base";
 import { bytesOf, isPlainJson, Unstorable } from "../replicated/codec";
 import { type Replacement, withReplaced } from "../replicated/seeded";
-import { Cloner } from "./cloner";
+import { Cloner, USE_PLAIN } from "./cloner";
 
 const SENDING =
   "a message would leave before the writes are stored; return what is needed, and let the caller send it";
+const USE_ALARM = "call ctx.storage.setAlarm, and do the work in a method alarm()";
 
 /** Stands for the instances that share a storage. */
 export interface Owner {
@@ -42,17 +43,21 @@ export function encodeValue(value: unknown, name: string): string {
   } catch (error) {
     if (!(error instanceof Unstorable)) throw error;
     console.warn(`synod: ${error.message}`);
-    return refuse(
-      `${error.what} in a ${name}`,
-      "use plain objects, arrays, Map, Set, Date or bytes; the Worker's log has the path",
-    );
+    return refuse(`${error.what} in a ${name}`, `${USE_PLAIN}; the Worker's log has the path`);
   }
 }
 
 /** Returns a stand-in that can be kept in a field, but not used. */
-function blocked(name: string, owner?: Owner, target: object = {}): object {
-  const trap = () => refuse(name, SENDING, owner);
+function standIn(target: object, trap: () => never): object {
   return new Proxy(target, { get: trap, apply: trap, construct: trap });
+}
+
+function blocked(name: string, owner: Owner): object {
+  return standIn({}, () => refuse(name, SENDING, owner));
+}
+
+function blockedGlobal(name: string, remedy: string): object {
+  return standIn(class {}, () => refuse(name, remedy));
 }
 
 export interface Bindings {
@@ -70,13 +75,15 @@ export function blockBindings(env: object, owner: Owner): Bindings {
   return { env: Object.fromEntries(entries), exports: blocked("the Worker's exports", owner) };
 }
 
-const SENDERS = "fetch setTimeout setInterval scheduler caches WebSocket EventSource".split(" ");
-const BLOCKED_GLOBALS = SENDERS.map(
-  (name): Replacement => [globalThis, name, blocked(name, undefined, class {})],
-);
+const SENDERS = ["fetch", "caches", "WebSocket", "EventSource"];
+const TIMERS = ["setTimeout", "setInterval", "scheduler"];
+const BLOCKED_GLOBALS = [
+  ...SENDERS.map((name): Replacement => [globalThis, name, blockedGlobal(name, SENDING)]),
+  ...TIMERS.map((name): Replacement => [globalThis, name, blockedGlobal(name, USE_ALARM)]),
+];
 
 if (globalThis.navigator)
-  BLOCKED_GLOBALS.push([navigator, "sendBeacon", blocked("sendBeacon", undefined, class {})]);
+  BLOCKED_GLOBALS.push([navigator, "sendBeacon", blockedGlobal("sendBeacon", SENDING)]);
 
 /** Runs the user's code on the storage of `owner`. The bindings replace those that it can import. */
 export function confine<T>(owner: Owner, { env, exports }: Bindings, work: () => T): T {

@@ -18,6 +18,15 @@ const REMEDIES: Record<string, string> = {
   setWebSocketAutoResponse: USE_LISTEN,
 };
 
+/** The results of setAlarm and deleteAlarm, which a method may return by mistake. */
+export const ALARM_PROMISES = new WeakSet<object>();
+
+function alarmPromise(): Promise<void> {
+  const promise = Promise.resolve();
+  ALARM_PROMISES.add(promise);
+  return promise;
+}
+
 function checkAlarmTime(time: unknown): number {
   const at = typeof time === "number" || time instanceof Date ? Math.trunc(Number(time)) : 0;
   if (at > 0 && at <= MAX_TIME) return at;
@@ -41,12 +50,12 @@ function createStorage(draft: Draft, hasAlarm: boolean): object {
       checkRunning(draft);
       if (!hasAlarm) refuse("setAlarm without a handler", "add a method alarm()");
       draft.alarm = { at: Math.max(checkAlarmTime(time), Date.now()), retries: 0 };
-      return Promise.resolve();
+      return alarmPromise();
     },
     deleteAlarm(): Promise<void> {
       checkRunning(draft);
       draft.alarm = null;
-      return Promise.resolve();
+      return alarmPromise();
     },
   };
   return new Proxy(storage, {

@@ -8,6 +8,20 @@ export type Class = new (ctx: object, env: object) => object;
 export const USE_SYNC = "make the method synchronous, and let the caller do the I/O";
 /** The runtime would never call these on the wrapped class. */
 const HANDLERS = ["fetch", "connect", "webSocketMessage", "webSocketClose", "webSocketError"];
+const OPERATIONS = ["status", "trace", "export", "import", "move", "recover", "destroy"];
+
+export function isCallable(methods: Set<string>, method: string): boolean {
+  return method !== "alarm" && methods.has(method);
+}
+
+/** Explains why a stub cannot call a method. */
+export function missingMethod(className: string, method: string): string {
+  const problem = `${className} has no method ${method} to call`;
+  if (method === "alarm") return `${problem}; the alarm runs only at the time given to setAlarm`;
+  if (OPERATIONS.includes(method))
+    return `${problem}; for the group's operation, use group(namespace, name).${method}()`;
+  return `${problem}; define it as a method of the class that you pass to replicate(), not as a field with an arrow function, or in the exported subclass`;
+}
 
 /** Returns the names of the class's methods, including inherited ones and `alarm`. */
 export function methodsOf(Class: Class): Set<string> {

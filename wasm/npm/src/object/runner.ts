@@ -5,7 +5,7 @@
 import { randomId } from "../replicated/address";
 import { EXACT, failure, messageOf, type Outcome } from "../replicated/outcome";
 import { type Bindings, blockBindings, confine, encodeValue, refuse } from "./confine";
-import { createContext } from "./context";
+import { ALARM_PROMISES, createContext } from "./context";
 import { Draft } from "./draft";
 import {
   type Alarm,
@@ -15,7 +15,7 @@ import {
   MAX_WRITE_BYTES,
   type Write,
 } from "./format";
-import { type Class, USE_SYNC } from "./methods";
+import { type Class, isCallable, missingMethod, USE_SYNC } from "./methods";
 import type { Table } from "./table";
 
 /** An answer outside the log must fit in one WebSocket message. */
@@ -79,11 +79,8 @@ export class Runner {
    */
   call(method: string, args: unknown[], hasKey: boolean, fault?: unknown): Effect {
     const { Class, methods } = this.program;
-    if (method === "alarm" || !methods.has(method))
-      return this.finish(
-        [],
-        failure(new TypeError(`${Class.name} has no method ${method} to call`)),
-      );
+    if (!isCallable(methods, method))
+      return this.finish([], failure(new TypeError(missingMethod(Class.name, method))));
     const { alarm } = this.draft;
     const { writes, outcome } = this.run(() => this.invoke(method, args), hasKey, fault);
     return this.finish(writes, outcome, alarm);
@@ -169,7 +166,10 @@ export class Runner {
     const result = Reflect.apply(Reflect.get(this.instance!, method), this.instance, args);
     if (!(result instanceof Promise)) return result;
     result.catch(() => undefined); // the refusal is more useful than an unhandled rejection
-    return refuse(`the promise that ${method} returns`, USE_SYNC);
+    const remedy = ALARM_PROMISES.has(result)
+      ? "call setAlarm or deleteAlarm without returning its result"
+      : USE_SYNC;
+    return refuse(`the promise that ${method} returns`, remedy);
   }
 
   private finish(

@@ -3,11 +3,10 @@
 import type * as api from "@synodlab/synod";
 import { checkOptions } from "../argument";
 import { connect, KEY, OPTIONS } from "../replicated/client";
-import { MAX_ENTRY_BYTES } from "../replicated/entry";
 import { UnavailableError } from "../replicated/errors";
 import { resultOf } from "../replicated/outcome";
 import { isTicket } from "./answers";
-import { Cloner } from "./cloner";
+import { CallCloner } from "./cloner";
 import type { Call } from "./pipeline";
 
 /** `await` and JSON.stringify look for these, and must not cause a call. */
@@ -30,8 +29,12 @@ export const stub: typeof api.stub = (namespace, name, options = {}) => {
     const caller = newCaller();
     const deadline = Date.now() + caller.timeoutMs;
     do {
-      const encoder = new Cloner("command", MAX_ENTRY_BYTES / 2);
-      const outcome = await caller.submit(command, { key, call: true, encoder });
+      const encoder = new CallCloner(command[0]);
+      const outcome = await caller.submit(command, {
+        key: key ?? undefined,
+        call: true,
+        encoder,
+      });
       if (!isTicket(outcome)) return resultOf(outcome);
     } while (Date.now() < deadline);
     throw new UnavailableError(`group ${name} could not deliver a large result in time`);

@@ -1,7 +1,7 @@
 // Sends requests to the Durable Objects of a group.
 
 import { type Doubt, UNSENT } from "./doubt";
-import { foreignAnswer } from "./errors";
+import { explainFailure, foreignAnswer } from "./errors";
 import { objectName, Places, parsePaths } from "./places";
 import type { Namespace } from "./runtime";
 
@@ -69,7 +69,12 @@ export class Address {
     const locationHint = paths[to]!.at(-1) ?? this.locations[to];
     const id = this.namespace.idFromName(objectName(this.name, to, paths[to]!));
     const stub = this.namespace.get(id, locationHint ? { locationHint } : {});
-    const response = await stub.fetch(`${ORIGIN}/${path}?${query}`, init);
+    let response: Response;
+    try {
+      response = await stub.fetch(`${ORIGIN}/${path}?${query}`, init);
+    } catch (error) {
+      throw explainFailure(to, error);
+    }
     // Every answer of a replica has this header, unless it opens a WebSocket.
     if (!response.ok || response.headers.has("Paths")) return response;
     await response.text();

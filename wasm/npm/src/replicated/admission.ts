@@ -41,7 +41,9 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
   const { id, at, value, key, action, needs = 0 } = proposal;
   const { code, machine } = state;
   if (!action && Boolean(proposal.call) !== Boolean(code.effects))
-    throw otherKind(proposal.call ? "stub()" : "propose()", proposal.call);
+    throw proposal.call
+      ? otherKind("stub()", true, "propose() on group()")
+      : otherKind("propose()", false, "stub()");
   // The peers' versions matter if this class cannot recognize new commands, or may cause a rise.
   const needsPeers = code.version > (code.hasVersionOf ? machine.version : 0);
   // So does their support for seeds, until that is known.

@@ -27,9 +27,10 @@ const REGIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "oc", "afr", "me
 const MAX_LOGGED_HINTS = 100;
 
 const NODE = integer(0, NODES.length - 1);
+/** Null, which headers.get() returns for a missing header, counts as no key. */
 export const KEY: Rule = [
   "a string of 1 to 256 characters",
-  (v) => typeof v === "string" && v.length > 0 && v.length <= 256,
+  (v) => v === null || (typeof v === "string" && v.length > 0 && v.length <= 256),
 ];
 const LOCATION: Rule = [
   `a location hint (${REGIONS.join(", ")})`,
@@ -84,10 +85,10 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
   const caller = connect(namespace, name, options);
   const { locations } = options;
   return {
-    async propose<Result>(command: unknown, options: { key?: string | undefined } = {}) {
+    async propose<Result>(command: unknown, options: { key?: string | null | undefined } = {}) {
       // `commands.map(group.propose)` passes an index here.
       if (typeof options !== "number") checkOptions(options, { key: KEY });
-      const { key } = options;
+      const key = options.key ?? undefined;
       return (await trackDoubt((doubt) => caller().propose(command, { key }, doubt))) as Result;
     },
     async read<Result>(query: unknown) {

@@ -92,7 +92,7 @@ export class Unstorable extends TypeError {
 export class Encoder {
   /** Describes the first value that plain JSON would change. */
   notJson: string | undefined;
-  private path: Step[];
+  protected path: Step[];
   /** The number of each object, which is undefined until the object ends. */
   private numbers = new Map<object, number | undefined>();
   private count = 0;

@@ -77,12 +77,17 @@ export function outdated(needed: number, running: number): GroupError {
 }
 
 /** `what` belongs to a class from `replicate` if `effects` is set, and else to a `Replicated`. */
-export function otherKind(what: string, effects: boolean | undefined): GroupError {
+export function otherKind(
+  what: string,
+  effects: boolean | undefined,
+  instead?: string,
+): GroupError {
   const kinds = ["extends Replicated", "comes from replicate()"];
   const [theirs, ours] = effects ? kinds.reverse() : kinds;
+  const remedy = `use ${instead ? `${instead}, or ` : ""}a class of the right kind`;
   return new GroupError(
     "setup",
-    `${what} is for a class that ${theirs}, but this object's class ${ours}; use a class of the right kind`,
+    `${what} is for a class that ${theirs}, but this object's class ${ours}; ${remedy}`,
   );
 }
 
@@ -94,10 +99,26 @@ export function unsupportedPackage(party: string): GroupError {
   return new GroupError("outdated", `${party} runs a package older than 0.11; ${UPGRADE_STEP}`);
 }
 
+const WRAP_CLASS = "the bound class must extend replicate(YourClass) or Replicated";
+
+/** Turns the runtime's error into a GroupError, if only a change to the Worker can remove it. */
+export function explainFailure(node: number, error: unknown): unknown {
+  const text = String(error);
+  if (text.includes("does not export a fetch() function"))
+    return new GroupError("setup", `replica ${node} is a plain Durable Object; ${WRAP_CLASS}`);
+  if (/SQL is not enabled|not backed by SQLite/.test(text))
+    return new GroupError(
+      "setup",
+      `replica ${node} has no SQLite storage; list its class under new_sqlite_classes instead of ` +
+        "new_classes, and give it a new name if it has been deployed already",
+    );
+  return error;
+}
+
 export function foreignAnswer(node: number): GroupError {
   return new GroupError(
     "setup",
-    `replica ${node} did not answer as Replicated does; if the class has its own fetch method, ` +
+    `replica ${node} did not answer as Replicated does; ${WRAP_CLASS}; if a Replicated class has its own fetch method, ` +
       "return super.fetch(request) for the host replica.invalid; if the object runs a package " +
       `older than 0.11, ${UPGRADE_STEP}`,
   );

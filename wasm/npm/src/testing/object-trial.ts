@@ -4,6 +4,7 @@ import { type replicate, stub } from "@synodlab/synod";
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
 import { LATE_USE } from "../object/late";
+import { type Class, isCallable, methodsOf, missingMethod } from "../object/methods";
 import { Callers } from "./callers";
 import { FAULTS, reviveOldVotes } from "./faults";
 import type { Outcome } from "./history";
@@ -22,6 +23,8 @@ type Recorded = InstanceType<ReturnType<typeof recorded>>;
 
 class ObjectCallers extends Callers {
   readonly runs = new Runs(this.history);
+  /** The number of calls that have failed with each message. */
+  errors = new Map<string, number>();
   #calls = 0;
 
   override async probe(): Promise<void> {
@@ -30,7 +33,12 @@ class ObjectCallers extends Callers {
 
   override propose(timeoutMs: number): Promise<boolean> {
     const workload = this.workload as unknown as api.ObjectWorkload;
-    return this.#call([...workload.call(this.platform.random)], timeoutMs);
+    const call: unknown[] = [...workload.call(this.platform.random)];
+    const method = String(call[0]);
+    // During a deploy, the running class may rightly lack a method, but the workload's own may not.
+    if (!isCallable(methodsOf(workload.class as Class), method))
+      this.history.fail(missingMethod(workload.class.name, method));
+    return this.#call(call, timeoutMs);
   }
 
   protected override async read(timeoutMs: number): Promise<void> {
@@ -39,7 +47,7 @@ class ObjectCallers extends Callers {
 
   /** Makes a call, and reports whether it was answered. */
   async #call(call: unknown[], timeoutMs: number): Promise<boolean> {
-    const { platform, runs, report } = this;
+    const { platform, runs } = this;
     const [id, { floor }] = [String(++this.#calls), runs];
     const request: Request = { id, call, padding: platform.random.pick(PADDINGS) };
     // With an idempotency key, a repeated call must get the same run.
@@ -53,10 +61,21 @@ class ObjectCallers extends Callers {
       );
       if (!answer) continue;
       const { outcome, wrote } = runs.answered(id, floor, ...answer);
-      if (!answered) report["error" in outcome ? "rejected" : wrote ? "commands" : "reads"]++;
+      // The report leaves out the probes, which always succeed.
+      if (!answered && call.length) this.#count(outcome, wrote);
       answered = true;
     }
     return answered;
+  }
+
+  #count(outcome: Outcome, wrote: boolean): void {
+    const { report, errors } = this;
+    if ("error" in outcome) {
+      report.rejected++;
+      errors.set(outcome.error, (errors.get(outcome.error) ?? 0) + 1);
+    } else {
+      report[wrote ? "commands" : "reads"]++;
+    }
   }
 
   #toAnswer(error: Error & { number?: number }): [number, Outcome] | undefined {
@@ -78,6 +97,7 @@ export interface ObjectPlan {
 export async function runObjectTrial(
   plan: ObjectPlan,
   report: api.SimulationReport,
+  errors = new Map<string, number>(),
 ): Promise<Trial> {
   /** The workload of each deploy so far. */
   const deploys: unknown[] = [plan.first];
@@ -88,7 +108,15 @@ export async function runObjectTrial(
 
     protected override createCallers(groupName: string): Callers {
       Object.assign(this.platform.env, plan.env);
-      return new ObjectCallers(this.platform, this.history, report, this.plan.first, groupName);
+      const callers = new ObjectCallers(
+        this.platform,
+        this.history,
+        report,
+        this.plan.first,
+        groupName,
+      );
+      callers.errors = errors;
+      return callers;
     }
 
     protected override createCode(workload: object): Code {
@@ -128,6 +156,7 @@ export async function runObjectTrial(
       deploys.push(next);
       await this.deployAndRead(next);
       await this.checkIdle();
+      await this.skipDays();
       await this.checkEachPair();
     }
   }

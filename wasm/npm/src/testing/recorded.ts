@@ -71,6 +71,7 @@ export function recorded(workload: api.ObjectWorkload, runs: Runs, deploy: () =>
       if (this.#user && this.#latest !== parent) violation = "the instance is from another state";
 
       const outcome = attempt(() => this.#invoke(structuredClone(call)));
+      if (isAlarm && "error" in outcome) violation ??= `the alarm fails: ${outcome.error}`;
       const after = new Map(kv.list());
       const wrote = isAlarm || !isDeepStrictEqual(before, after);
       const run: Run = {

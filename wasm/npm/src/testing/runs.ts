@@ -29,6 +29,10 @@ export interface Floor {
   deploy: number;
 }
 
+function describe({ call }: Run): string {
+  return call.length ? show(call) : "the test kit's probe";
+}
+
 export class Runs {
   floor: Floor = { position: 0, deploy: 0 };
   #all: Run[] = [];
@@ -50,7 +54,7 @@ export class Runs {
   /** Checks the answer to a call, which names its run. */
   answered(id: string, floor: Floor, number: number, outcome: Outcome): Run {
     const [{ history }, run] = [this, this.get(number)!];
-    const call = show(run.call);
+    const call = describe(run);
     this.#count(run);
     if (run.id !== id) history.fail(`a caller received the answer to another call, ${call}`);
     if (!isDeepStrictEqual(outcome, run.outcome))
@@ -78,8 +82,11 @@ export class Runs {
       fresh.push(run);
 
     for (const run of fresh.reverse()) {
-      const call = show(run.call);
-      history.note(`${call} gives ${show(run.outcome)}`);
+      const call = describe(run);
+      const answer = run.call.length
+        ? `gives ${show(run.outcome)}`
+        : "shows that the group answers";
+      history.note(`${call} ${answer}`);
       if (this.#counted.has(run.id)) history.fail(`two runs of the call ${call} have counted`);
       this.#counted.set(run.id, run);
       if (run.violation) history.fail(`${call}: ${run.violation}`);

@@ -35,7 +35,8 @@ interface Report {
   difference?: string;
 }
 
-const REFUSAL = /^TypeError: (a replicated class cannot use .+: .+|.+, which cannot be stored)/;
+const REFUSAL =
+  /^TypeError: (a replicated class cannot use .+: .+|argument \d+ of \w+ cannot be sent)/;
 const GROUP_FAILURE = /^(Group|Unavailable)Error|nothing was changed$/;
 const ALARM_TIMEOUT_MS = 20_000;
 /** The generated alarms are either due at once, or at least this late. */

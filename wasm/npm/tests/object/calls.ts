@@ -38,6 +38,11 @@ scenario("a repeated key gets its first result without a run", STORE, async (rig
   assert.notEqual(await hold(), ticket);
 });
 
+scenario("a key of null counts as no key", STORE, async (_, p) => {
+  const store = client(p, { key: null });
+  assert.deepEqual([await store.add(), await store.add()], [1, 2]);
+});
+
 scenario("a key also keeps an error, and a large result of a read", STORE, async (_, p) => {
   await client(p).fill("A", 1, "x", 50_000);
   const refused = () => client(p, { key: "error" }).holdOrThrow("A0");

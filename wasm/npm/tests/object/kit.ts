@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { simulateObject } from "@synodlab/synod/testing";
+import { type SimulationError, simulateObject } from "@synodlab/synod/testing";
 import { Store } from "./fixtures";
 
 void test("a broken invariant fails the simulation, with a seed that repeats it", async () => {
@@ -30,6 +30,43 @@ void test("a refusal in the next version fails the simulation", async () => {
     env: { SENDS: true },
   });
   await assert.rejects(simulation, /a replicated class cannot use fetch/);
+});
+
+class Faulty extends Store {
+  broken(): void {
+    throw new TypeError("a typo");
+  }
+
+  override alarm(): void {
+    throw new Error("no luck");
+  }
+}
+
+const MISTAKES: [name: string, call: unknown[], failure: RegExp][] = [
+  ["an unknown method", ["addd"], /Faulty has no method addd/],
+  ["a run without a successful call", ["broken"], /the commonest error is: a typo/],
+  ["a failing alarm", ["wakeIn", 100], /the alarm fails: no luck/],
+  ["an alarm that fails after an hour", ["wakeIn", 3_600_000], /the alarm fails: no luck/],
+];
+
+for (const [name, call, message] of MISTAKES) {
+  void test(`${name} fails the simulation`, async () => {
+    const simulation = simulateObject({ class: Faulty, call: () => call as never, runs: 1 });
+    await assert.rejects(simulation, (error: SimulationError) => {
+      assert.match(error.message, message);
+      assert.match(error.steps[0]!, /probe shows that the group answers/);
+      return true;
+    });
+  });
+}
+
+void test("the report names the commonest error", async () => {
+  const report = await simulateObject({
+    class: Faulty,
+    call: (random) => [random.pick(["add", "broken"])],
+    runs: 1,
+  });
+  assert.deepEqual([report.commonestError, report.reads], ["a typo", 0]);
 });
 
 void test("simulateObject checks its options", async () => {

@@ -44,7 +44,7 @@ class Careless extends Store {
   }
 
   async #after(awaits: number, work: () => void): Promise<void> {
-    for (let i = 0; i < awaits; i++) await null;
+    for (let i = 0; i < awaits; i++) await Promise.resolve();
     try {
       work();
     } catch {}

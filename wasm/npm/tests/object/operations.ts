@@ -64,7 +64,7 @@ void test("neither kind of class imports the other's backup", async () => {
 
 for (const quietMs of [0, QUIET_MS]) {
   scenario(`the other kind of class keeps the data after ${quietMs} ms`, V1, async (rig, p) => {
-    const wrongKind = { code: "setup", message: /use a class of the right kind/ };
+    const wrongKind = { code: "setup", message: /a class of the right kind/ };
     const upgrade = { headers: new Headers({ Upgrade: "websocket" }) };
     await rig.group.propose(add(1));
     await assert.rejects(client(p).add(), wrongKind);
@@ -79,6 +79,7 @@ for (const quietMs of [0, QUIET_MS]) {
     rig.deploy(STORE);
     await client(p).add();
     await assert.rejects(rig.group.propose(add(2)), wrongKind);
+    await assert.rejects(rig.group.propose(add(2)), /; use stub\(\)/);
     await assert.rejects(rig.group.read(), /through stub\(\)/);
     await p.sleep(quietMs);
     rig.deploy(V1);

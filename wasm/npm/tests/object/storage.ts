@@ -106,6 +106,20 @@ scenario("an argument that is a view of a large buffer names the remedy", STORE,
   await client(p).put("k", part.slice());
 });
 
+scenario("an argument that cannot be sent is named with its method", STORE, async (_, p) => {
+  class Buyer {}
+  await assert.rejects(
+    client(p).put("k", new Buyer()),
+    /argument 2 of put .* of Buyer; use plain/,
+  );
+  await assert.rejects(client(p).put("k", { to: [new Buyer()] }), /Buyer at \.to\[0\];/);
+});
+
+scenario("returning the result of setAlarm names the remedy", SCRIPTED, async (_, p) => {
+  body = (ctx) => ctx.storage.setAlarm(Date.now() + 1000);
+  await assert.rejects(client<Scripted>(p).run(), /without returning its result/);
+});
+
 const circular: Record<string, unknown> = {};
 circular.secret = circular;
 const REFUSED: [RegExp, typeof body][] = [
@@ -119,7 +133,7 @@ const REFUSED: [RegExp, typeof body][] = [
   [/ctx.abort/, (ctx) => ctx.abort()],
   [/exports: a message would leave/, (ctx) => ctx.exports.Other],
   [/fetch: a message would leave/, () => fetch("data:,")],
-  [/setTimeout/, () => setTimeout(() => {})],
+  [/setTimeout: call ctx.storage.setAlarm/, () => setTimeout(() => {})],
   [/env.OBJECTS: a message would leave/, (_, env) => stub(env.OBJECTS, "other")],
   [
     /an instance of RegExp in a stored value/,
@@ -181,6 +195,8 @@ scenario(
     assert.equal(await store.destroy(), "my own");
     for (const name of ["status", "alarm", "kv", "missing"])
       await assert.rejects(store[name](), new RegExp(`Operator has no method ${name}`));
+    await assert.rejects(store.status(), /use group\(namespace, name\).status\(\)/);
+    await assert.rejects(store.missing(), /arrow function, or in the exported subclass/);
     await assert.rejects(async () => await store.kv, /cannot read the property kv/);
     assert.equal(await Promise.resolve(store), store);
     assert.equal(JSON.stringify(store), "{}");
