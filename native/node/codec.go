@@ -2,11 +2,15 @@ package node
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"strconv"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -108,6 +112,11 @@ const maxTracedValueBytes = 64
 
 // Describe returns a short description of a store command, for traces.
 func (storeCodec) Describe(command []byte) string {
+	// The no-op is encoded as a read, but no client has asked for one.
+	if bytes.Equal(command, noopCommand) {
+		return paxos.Noop.String()
+	}
+
 	var r kv.Request
 	if kv.DecodeRequest(command, &r) != nil {
 		return "malformed"
@@ -115,11 +124,11 @@ func (storeCodec) Describe(command []byte) string {
 
 	switch r.Op {
 	case kv.OpPut:
-		return "put " + truncateForTrace(r.Put.Key) + "=" + truncateForTrace(r.Put.Value)
+		return "put " + formatStored(r.Put.Key) + "=" + formatStored(r.Put.Value)
 	case kv.OpRange:
-		return "get " + truncateForTrace(r.Range.Key)
+		return "get " + formatKeys(r.Range.Key, r.Range.End)
 	case kv.OpDelete:
-		return "delete " + truncateForTrace(r.Delete.Key)
+		return "delete " + formatKeys(r.Delete.Key, r.Delete.End)
 	case kv.OpTxn:
 		return "txn of " + strconv.Itoa(len(r.Txn.Compare)) + " compares"
 	case kv.OpCompact:
@@ -159,4 +168,40 @@ func formatLeases(all []kv.Lease) string {
 	return strconv.Itoa(len(all)) + " leases"
 }
 
-func truncateForTrace(b []byte) string { return string(b[:min(len(b), maxTracedValueBytes)]) }
+// formatKeys names a key, or a range of keys if end is set. In a range, a zero byte means no bound.
+func formatKeys(key, end []byte) string {
+	const unbounded = "\x00"
+	switch {
+	case len(end) == 0:
+		return formatStored(key)
+	case string(end) != unbounded:
+		return "keys from " + formatStored(key) + " up to " + formatStored(end)
+	case string(key) != unbounded:
+		return "keys from " + formatStored(key)
+	}
+	return "all keys"
+}
+
+// formatStored returns the beginning of a key or a value, with \xNN for each byte that is not
+// printable text. It never splits a character.
+func formatStored(b []byte) string {
+	var text []byte
+	for at := 0; at < len(b); {
+		r, size := utf8.DecodeRune(b[at:])
+		if at+size > maxTracedValueBytes {
+			break
+		}
+		character := b[at : at+size]
+		at += size
+
+		isInvalid := r == utf8.RuneError && size == 1
+		if !isInvalid && unicode.IsGraphic(r) {
+			text = append(text, character...)
+			continue
+		}
+		for _, c := range character {
+			text = hex.AppendEncode(append(text, `\x`...), []byte{c})
+		}
+	}
+	return string(text)
+}
