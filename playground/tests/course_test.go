@@ -100,6 +100,21 @@ func TestPuzzleIsSolvedOnlyByTheRightNode(t *testing.T) {
 	p.awaitText(".goal", "Lima started with an empty log")
 }
 
+func TestLinkToASolvedPageLeavesItUnfinishedForTheRecipient(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	sender := open(t, desktop, "#paxos.raft")
+	sender.preferReducedMotion()
+	sender.tap(desktop, nodeJS("Lima"))
+	sender.tap(desktop, menuEntry("Make this node lead"))
+	sender.awaitText(".goal", "Lima started with an empty log")
+	sender.wait(element(".contents .finished") + ` && document.body.dataset.address === "current"`)
+
+	recipient := open(t, desktop, eval[string](sender, "location.hash"))
+	recipient.awaitText(".goal", "Lima started with an empty log")
+	require.Empty(t, recipient.text(".contents .finished"))
+}
+
 func TestFollowerReadShowsOneRoundTripBesideTwo(t *testing.T) {
 	t.Parallel()
 	const hopsJS = `[...document.querySelectorAll(".exchange")].map((e) =>

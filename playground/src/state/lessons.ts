@@ -33,6 +33,8 @@ class Visit {
   seen = "";
   /** Whether that run has been played to its decisive event, and meets the goal. */
   reached = false;
+  /** Whether the learner has seen the page's own run or made a move. A link may skip both. */
+  attempted = false;
   /** What to do with the next run as soon as it arrives. */
   onArrival: "play" | "move" | undefined;
   /** The hidden nodes that the page's exercise has revealed. It is undefined until that starts. */
@@ -269,7 +271,10 @@ export class Lessons {
     this.progress.visit(here);
     if (current.seen !== text) return this.arrive(here);
     if (current.reached || playing || this.asking || this.shownMistake || this.exercise) return;
-    if (position >= this.decisive && this.holds) this.finish();
+    if (position < this.decisive || !this.holds) return;
+    // A solution that has arrived in a link is somebody else's work.
+    if (current.attempted) this.finish();
+    else this.conclude();
   }
 
   private arrive({ page }: Place): void {
@@ -279,6 +284,7 @@ export class Lessons {
     const { onArrival } = current;
     [current.seen, current.onArrival] = [text, undefined];
     current.reached = this.showsConclusion = false;
+    current.attempted ||= moved || text === page.run;
     if (onArrival === "move") void this.session.write(page.deed, describe!.openAt);
     else if (moved || onArrival === "play") {
       // Hide the toast about the added line, because the playback is better feedback.
@@ -287,12 +293,17 @@ export class Lessons {
     } else this.highlight();
   }
 
-  /** Marks the page as finished, and shows its conclusion for as long as this run is on screen. */
+  /** Marks the page as finished, and shows its conclusion. */
   finish(): void {
+    this.progress.add(this.here!);
+    this.conclude();
+  }
+
+  /** Shows the page's conclusion for as long as this run is on screen. */
+  private conclude(): void {
     const { current } = this;
     current.done = current.reached = true;
     current.seen = this.store.run.state.text;
-    this.progress.add(this.here!);
     this.store.changed();
   }
 
