@@ -84,6 +84,56 @@ func TestDeleteRemovesTheKeyThatWasClicked(t *testing.T) {
 	p.awaitText(".keyform output", "(revision 3)")
 }
 
+func TestClickedKeyBringsItsValueButKeepsATypedOne(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	n := launchNodes(t, 1, directRoute)[0]
+	put(t, n, "a", "of a")
+	put(t, n, "b", "two\nlines")
+	p := openKeys(t, n)
+	field := element(".keyform [name=value]")
+	valueAfterClickOn := func(child, answer string) string {
+		p.clickOn(element(".keylist li:" + child + " button"))
+		p.awaitText(".keyform output", answer)
+		return eval[string](p.tab, field+".value")
+	}
+	require.Equal(t, "of a", valueAfterClickOn("first-child", "“a” is"))
+	p.press(".action-bar", "Keys")
+	p.press(".action-bar", "Keys")
+	require.Equal(t, "of a", eval[string](p.tab, field+".value"))
+	require.Empty(t, valueAfterClickOn("last-child", "“b” is"), "a field would drop the line break")
+
+	p.clickOn(field)
+	p.typeText("mine")
+	require.Equal(t, "mine", valueAfterClickOn("first-child", "the value that you typed"))
+	p.write()
+	require.Empty(t, valueAfterClickOn("last-child", "“b” is"))
+}
+
+func TestGuideAndKeysFollowASuspendedMajorityUntilItReturns(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openWholeCluster(t)
+	followers := otherNodes(p.leaderName())
+	for _, name := range followers {
+		p.signal(name, syscall.SIGSTOP)
+	}
+	p.awaitText(".instruction", "The majority is gone")
+	p.awaitText(".conditions", "No leader")
+	p.wait(serverShape(followers[0]) + `.getAttribute("aria-label").includes("unreachable")`)
+	p.press(".action-bar", "Keys")
+	p.press(".keyform", "Write")
+	p.awaitText(".keyform output", "knows no leader")
+
+	for _, name := range followers {
+		p.signal(name, syscall.SIGCONT)
+	}
+	p.awaitText(".vitals", "1 more failure")
+	p.awaitText(".keyform output", "The request failed while")
+	p.press(".action-bar", "Keys")
+	p.awaitText(".instruction h2", "Freeze the leader")
+}
+
 func TestKeysTurnToAnotherNodeWhenTheLeaderIsSuspended(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

@@ -211,7 +211,7 @@ func TestListOfKeysReturnsWithTheLeader(t *testing.T) {
 	p.tap(serverShape("1"))
 	p.awaitText(".narration", "The only node is stopped.")
 	p.press(".keylist", "List")
-	p.awaitText(".key-pages", "No node can be reached.")
+	p.awaitText(".key-pages", "No node could be reached.")
 	p.tap(serverShape("1"))
 	p.awaitText(".key-pages", "1–1 of 1")
 }

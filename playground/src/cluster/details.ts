@@ -84,9 +84,10 @@ function linesOf(node: FrameNode, g: Geometry, fits: number): { text: string; ki
 
 /** Describes a node for screen readers. */
 export function describeNode(cluster: Cluster, node: FrameNode, g: Geometry): string {
-  const prefersStatus = node.role === "server" || node.status === "down";
+  // These roles only choose a shape. A node that is drawn as stopped may just be unreachable.
+  const prefersStatus = ["server", "learner", "stopped", "paused"].includes(node.role);
   const facts = [prefersStatus && node.status ? node.status : node.role];
-  if (node.outsider) facts.push("not a member");
+  if (node.outsider && !facts.includes("not a member")) facts.push("not a member");
   // In Play, leases and clocks change in every frame, which a screen reader cannot follow.
   const gauges = g.detailed ? gaugesOf(cluster, node, g) : [];
   facts.push(...[...(node.rows ?? []), ...gauges].map(({ text }) => text));

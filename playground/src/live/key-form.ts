@@ -6,7 +6,7 @@ import type { Store } from "../state/store";
 import { KeyList } from "./key-list";
 import { KV } from "./kv-client";
 import { NO_ANSWER } from "./kv-connection";
-import { formatBytes, formatStored } from "./text";
+import { editableText, formatBytes, formatStored } from "./text";
 
 /** How many bytes of a key and of a value are shown. */
 const [MAX_KEY_BYTES, MAX_VALUE_BYTES] = [200, 4096];
@@ -16,11 +16,14 @@ const NO_USER = "user name is empty";
 const NEEDS_LOGIN = new RegExp(`${NO_USER}|auth token|auth store|permission denied`);
 /** The errors that leave open whether a request has been carried out. */
 const UNDECIDED = new RegExp(`timed out|${NO_ANSWER}`);
+const NO_LEADER = "The node knows no leader. It needs a majority of the nodes to read or write.";
+/** Takes the place of that sentence while the cluster has a leader. */
+const HAD_NO_LEADER = "The request failed while the node had no leader. Try again.";
 /** Sentences for the errors of etcd that a visitor is likely to meet. */
 const EXPLANATIONS: [string, string][] = [
   [NO_USER, "This cluster requires a user and a password."],
   ["permission denied", "Your user has no permission for that. Try another key or prefix."],
-  ["no leader", "The node knows no leader. It needs a majority of the nodes to read or write."],
+  ["no leader", NO_LEADER],
   ["timed out", "No majority answered in time."],
   ["leader changed", "The leader has just changed. Try again."],
   ["space exceeded", "The store is full, so it refuses writes."],
@@ -34,6 +37,10 @@ export class KeyForm {
   private form = createRef<HTMLFormElement>();
   /** The text of the field for the key, which is kept while the form is closed. */
   private keyText: string | undefined;
+  /** The text of the field for the value, which is kept in the same way. */
+  private valueText: string | undefined;
+  /** Whether the user has typed that value and not written it yet. No read may replace it then. */
+  private hasDraft = false;
   /** The listed key that the field stands for. Its text may be cut short, or have escapes. */
   private opened: { key: Uint8Array; text: string } | undefined;
   /** Counts the requests, so that a late answer cannot replace a newer one. */
@@ -67,17 +74,33 @@ export class KeyForm {
     this.keyField.value = formatStored(key, MAX_KEY_BYTES).replaceAll("\n", "\\x0a");
     this.keyText = this.keyField.value;
     this.opened = { key, text: this.keyText };
+    // The value in the field belongs to the previous key.
+    this.offerValue("");
     void this.show(() => this.read(key));
   }
 
+  /** Puts a text into the field for the value, unless that would discard the user's own. */
+  private offerValue(text: string): void {
+    if (this.hasDraft) return;
+    this.valueText = text;
+    const field = this.form.value?.elements.namedItem("value");
+    if (field instanceof HTMLInputElement) field.value = text;
+  }
+
   private onInput(e: Event): void {
-    if (e.target !== this.keyField) return;
-    this.keyText = this.keyField.value;
-    this.opened = undefined;
+    const { name, value } = e.target as HTMLInputElement;
+    if (name === "key") {
+      this.keyText = value;
+      this.opened = undefined;
+    } else if (name === "value") {
+      this.valueText = value;
+      this.hasDraft = value !== "";
+    }
   }
 
   /** Renders the form. `example` prefills a key and value, which would be risky in production. */
-  view(example: boolean): TemplateResult {
+  view(example: boolean, hasLeader: boolean): TemplateResult {
+    const result = hasLeader && this.result === NO_LEADER ? HAD_NO_LEADER : this.result;
     const login = html`<div class="command">${field("user")}${field("password")}
       <button type="button" class="act"
         @click=${(e: Event) => this.submit(e, "login")}>Log in</button>
@@ -88,7 +111,7 @@ export class KeyForm {
         @submit=${(e: SubmitEvent) => this.submit(e, (e.submitter as HTMLButtonElement).value)}>
         <div class="command">
           ${field("key", this.keyText ?? (example ? "greeting" : ""))}<span aria-hidden="true">=</span>
-          ${field("value", example ? "hello" : "")}
+          ${field("value", this.valueText ?? (example ? "hello" : ""))}
         </div>
         ${this.showsLogin ? login : nothing}
         <div class="actions">
@@ -96,7 +119,7 @@ export class KeyForm {
           <button class="act filled" value="write">Write</button>
           <button class="act" value="delete">Delete</button>
         </div>
-        <output tabindex=${this.result ? 0 : nothing} .textContent=${this.result}></output>
+        <output tabindex=${result ? 0 : nothing} .textContent=${result}></output>
       </form>`;
   }
 
@@ -145,6 +168,8 @@ export class KeyForm {
       const began = performance.now();
       const revision = await this.kv.put(key, value);
       const took = Math.ceil(performance.now() - began);
+      // The user may have typed the next value in the meantime.
+      if (value === this.valueText) this.hasDraft = false;
       return `Wrote “${name}” in ${took} ms (revision ${revision}).`;
     }
     if (operation === "delete")
@@ -153,12 +178,22 @@ export class KeyForm {
   }
 
   private async read(key: Uint8Array): Promise<string> {
-    const [name, pair] = [formatStored(key, MAX_KEY_BYTES), await this.kv.get(key)];
+    const { requests, keyText } = this;
+    const name = formatStored(key, MAX_KEY_BYTES);
+    const pair = await this.kv.get(key);
     if (!pair) return `There is no key “${name}”.`;
+
     const { value, revision } = pair;
+    const text = editableText(value, MAX_VALUE_BYTES);
+    // A late answer must not put its value beside another key.
+    if (requests === this.requests && keyText === this.keyText) this.offerValue(text);
+
+    const keepsDraft = this.hasDraft && this.valueText !== text;
+    const remark = keepsDraft ? " The field still holds the value that you typed." : "";
     const verb =
       value.length > MAX_VALUE_BYTES ? `has ${formatBytes(value.length)}, and begins with` : "is";
-    return `“${name}” ${verb} “${formatStored(value, MAX_VALUE_BYTES)}” (revision ${revision}).`;
+    const shown = formatStored(value, MAX_VALUE_BYTES);
+    return `“${name}” ${verb} “${shown}” (revision ${revision}).${remark}`;
   }
 }
 

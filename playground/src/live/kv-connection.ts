@@ -1,6 +1,6 @@
 // One WebSocket to a node's /kv endpoint. native/pipeline/record.go describes the format.
 
-export const UNREACHABLE = "No node can be reached.";
+export const UNREACHABLE = "No node could be reached.";
 export const NO_ANSWER = "There was no answer.";
 
 const HEADER_BYTES = 9;

@@ -9,6 +9,7 @@ import { electionView, incidentHeading, incidentToShow, incidentView } from "./i
 import { saveLastMinute } from "./last-minute";
 import { livePicture } from "./picture";
 import type { Replay } from "./replay";
+import { currentHealth } from "./report";
 import { tourView } from "./tour";
 
 let root: HTMLElement | undefined;
@@ -71,12 +72,13 @@ function overview(app: ClusterApp): TemplateResult {
 
 function keys({ cluster }: ClusterApp): TemplateResult {
   const client = cluster.members.find((m) => m.listing.pid)?.listing.client;
+  const hasLeader = Boolean(currentHealth(cluster.reports)?.leader);
   const terminal = html`<p class="remark">Any etcd client works too, and so does this:
     <code class="shell" .textContent=${`synod put colour red --endpoint ${client}`}></code></p>`;
   const refusal = html`<p>This node does not serve keys to its page. To allow that, start it with
     <code>--http-kv</code>.</p>`;
   return html`<section class="store" aria-label="Keys" tabindex="-1">
-    ${cluster.keys?.view(cluster.controlled) ?? refusal} ${client ? terminal : nothing}
+    ${cluster.keys?.view(cluster.controlled, hasLeader) ?? refusal} ${client ? terminal : nothing}
   </section>`;
 }
 

@@ -159,6 +159,18 @@ export function currentHealth(
   return health?.healthy && health.members?.some(isHalted) ? undefined : health;
 }
 
+/** Why the cluster of `synod play` has no majority. */
+export type Loss = "stopped" | "destroyed" | "silent";
+
+export function lossOfMajority({ tour, health }: Report): Loss | undefined {
+  if (tour?.lost) return tour.lost;
+  // `synod play` counts processes, but one that is suspended from a terminal still exists.
+  if (!health) return "silent";
+  const voters = health.members?.filter((m) => m.voter) ?? [];
+  const silent = voters.filter((m) => !m.running);
+  return silent.length && 2 * silent.length >= voters.length ? "silent" : undefined;
+}
+
 async function fetchReport(): Promise<Report | undefined> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const answer = await fetch("cluster.json", { cache: "no-store", signal });

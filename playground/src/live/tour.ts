@@ -15,19 +15,27 @@ import {
 } from "./actions";
 import { chart } from "./chart";
 import type { ClusterApp } from "./cluster";
-import type { StepReport, StepResult } from "./report";
+import { type Loss, lossOfMajority, type StepReport, type StepResult } from "./report";
 import { activity, outcome, type Step, steps } from "./steps";
 import { formatCount, formatDuration, prose } from "./text";
 
 /** If a healthy cluster takes longer for a write, the machine distorts the measured pause. */
 const SLOW_WRITE_MS = 50;
 
+const LOSSES: Record<Loss, string> = {
+  stopped: "Too many nodes are stopped. Writes wait until a majority of them runs again.",
+  silent: "Too many nodes do not answer. Writes wait until a majority of them answers again.",
+  destroyed:
+    "Too many nodes have lost their data, so the rest cannot know which writes were confirmed.",
+};
+
 export function tourView(app: ClusterApp): TemplateResult | typeof nothing {
   const { cluster } = app;
   const { latest, running } = cluster.reports;
   const tour = latest?.tour;
   if (!tour) return nothing;
-  if (tour.lost && !running) return lostMajority(app, tour.lost === "destroyed", tour.temporary);
+  const loss = lossOfMajority(latest);
+  if (loss && !running) return lostMajority(app, loss, tour.temporary);
   if (tour.unavailable)
     return html`<section class="instruction">
       <h2>Click a node to kill it</h2>
@@ -103,14 +111,11 @@ function buttons({ cluster }: ClusterApp, all: Offer[]): TemplateResult {
   </div>`;
 }
 
-function lostMajority(app: ClusterApp, destroyed: boolean, temporary: boolean): TemplateResult {
-  const text = destroyed
-    ? "Too many nodes have lost their data, so the rest cannot know which writes were confirmed."
-    : "Too many nodes are stopped. Writes wait until a majority of them runs again.";
+function lostMajority(app: ClusterApp, loss: Loss, temporary: boolean): TemplateResult {
   const all = stoppedMembers(app.cluster).length ? [restartOffer(app)] : [];
   return html`<section class="instruction no-majority">
     <h2>The majority is gone</h2>
-    <p class="task" role="alert" .textContent=${text}></p>
+    <p class="task" role="alert" .textContent=${LOSSES[loss]}></p>
     ${buttons(app, temporary ? [...all, resetOffer(app)] : all)}
   </section>`;
 }

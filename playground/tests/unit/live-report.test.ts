@@ -3,12 +3,13 @@ import { test } from "node:test";
 import {
   type Condition,
   currentHealth,
+  lossOfMajority,
   type MemberState,
   type Report,
 } from "../../src/live/report";
 import { headline, roster } from "../../src/live/roster";
 import { outcome, steps } from "../../src/live/steps";
-import { formatStored } from "../../src/live/text";
+import { editableText, formatStored } from "../../src/live/text";
 
 const NONE = new Set<string>();
 
@@ -74,4 +75,23 @@ test("stored bytes are shown as text, and escaped if they are none", () => {
   assert.equal(shown("üü", 3), "ü…");
   assert.equal(shown("a\0\u202e"), "a\\x00\\xe2\\x80\\xae");
   assert.equal(formatStored(new Uint8Array([107, 0xc3]), 99), "k\\xc3");
+});
+
+test("a value is offered for editing only if writing it back would change nothing", () => {
+  const offered = (text: string, limit = 99) =>
+    editableText(new TextEncoder().encode(text), limit);
+  assert.equal(offered("grün\t\\x00"), "grün\t\\x00");
+  for (const text of ["a\nb", "a\rb", "a\0"]) assert.equal(offered(text), "");
+  assert.equal(offered("abcdef", 3), "");
+  assert.equal(editableText(new Uint8Array([0xff]), 99), "");
+});
+
+test("a majority of silent nodes is lost, although their processes exist", () => {
+  const report = reportWith({ running: false });
+  assert.equal(lossOfMajority(report), undefined);
+  report.health!.members![1]!.running = false;
+  assert.equal(lossOfMajority(report), "silent");
+  assert.equal(lossOfMajority({ nodes: report.nodes }), "silent");
+  report.tour = { temporary: true, steps: [], lost: "stopped" };
+  assert.equal(lossOfMajority(report), "stopped");
 });
