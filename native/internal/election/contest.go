@@ -13,6 +13,10 @@ const (
 	rivalryMicros = 1_000_000
 	// stragglerMicros is how long after a decision a slow node's messages are still shown.
 	stragglerMicros = 500_000
+	// togetherMicros is the time within which events count as simultaneous, as in an account.
+	togetherMicros = 500_000
+	// aftermathMicros is how long after its end an absence may still cause an election.
+	aftermathMicros = 5_000_000
 )
 
 // A contest holds the records of one election, by their indexes.
@@ -26,6 +30,10 @@ type contest struct {
 	winner trace.Node
 	ballot int64
 	old    trace.Node // the previous leader, or trace.NoNode if the log does not show it
+
+	oldCrash int // the crash that has ended the old leader's term, or none
+	// absences are those of the history, with a better time for oldCrash.
+	absences []absence
 
 	began      int // the first record of any candidate's ballot
 	suspicions []int
@@ -59,7 +67,9 @@ func (h *history) contests() []*contest {
 		}
 		c.findMessages()
 		c.findOldLeader()
+		c.oldCrash = c.crashOfOldLeader()
 		c.findSuspicions()
+		c.dateOldCrash()
 	}
 	return all
 }
@@ -175,7 +185,6 @@ func (c *contest) findOldLeader() {
 
 // findSuspicions selects each node's last suspicion of the old leader before the victory.
 func (c *contest) findSuspicions() {
-	crash := c.crashOfOldLeader()
 	for n := range trace.Node(len(c.Nodes)) {
 		i := c.last(c.start, c.won, func(x *trace.Record) bool {
 			return c.isNote(x, trace.Suspects) && x.Node == n && x.To == c.old
@@ -188,7 +197,7 @@ func (c *contest) findSuspicions() {
 			return c.isNote(x, trace.Trusts) && x.Node == n && x.To == c.old
 		})
 		// A leader that has been restarted is trusted again, but has still lost its ballot.
-		if trust == none || (crash != none && crash < trust) {
+		if trust == none || (c.oldCrash != none && c.oldCrash < trust) {
 			c.suspicions = append(c.suspicions, i)
 		}
 	}
@@ -213,14 +222,31 @@ func (c *contest) crashOfOldLeader() int {
 	return none
 }
 
-// restarts returns the restarts between a record and the winning ballot.
-func (c *contest) restarts(from int) (all []int) {
-	for i := from; i < c.began; i++ {
-		if c.Records[i].Kind == trace.Restart {
-			all = append(all, i)
+// dateOldCrash moves the old leader's crash before its effects, because its time is only an estimate.
+func (c *contest) dateOldCrash() {
+	c.absences = slices.Clone(c.history.absences)
+	// A leader that has stepped down may well have stopped only after the election began.
+	if c.oldCrash == none || c.first(c.start, c.oldCrash, isStepDownOf(c.old)) != none {
+		return
+	}
+
+	at := min(c.at(c.oldCrash), c.at(c.began))
+	if len(c.suspicions) > 0 && at-c.at(c.suspicions[0]) < rivalryMicros {
+		at = min(at, c.at(c.suspicions[0]))
+	}
+	for i, a := range c.absences {
+		if a.crash == c.oldCrash {
+			c.absences[i].from = at
 		}
 	}
-	return all
+}
+
+// startsAt returns the time of the previous victory, or 0 if the log has none.
+func (c *contest) startsAt() int64 {
+	if c.start == 0 {
+		return 0
+	}
+	return c.at(c.start - 1)
 }
 
 // A slot holds the records of phase 2 for one slot.
@@ -245,7 +271,8 @@ func (c *contest) firstSlot() (s slot, found bool) {
 	}
 
 	requested := map[int64]int{}
-	for i := c.won; i < term; i++ {
+	// The requests for adopted entries leave in the turn of the victory, and precede its record.
+	for i := c.began; i < term; i++ {
 		x := &c.Records[i]
 		first, isRequested := requested[x.Slot]
 		switch {
@@ -263,6 +290,13 @@ func (c *contest) firstSlot() (s slot, found bool) {
 		}
 	}
 	return s, found
+}
+
+// hasProposed reports whether the log shows any part of phase 2 of the winning ballot.
+func (c *contest) hasProposed() bool {
+	return none != c.first(c.began, c.end, func(x *trace.Record) bool {
+		return x.Ballot == c.ballot && (x.Kind == trace.Accept || c.messageKind(x) == "accept")
+	})
 }
 
 func (c *contest) slotBetween(request, chosen int) slot {

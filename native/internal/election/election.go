@@ -1,10 +1,11 @@
 // Package election picks the elections out of the merged recordings of a cluster, and turns each
 // into a short replay.
 //
-// A replay has five stages: the failure, the suspicion, prepare, the promises, and the first slot
-// that the new leader has recorded. If a node has to restart before a majority can elect anybody,
-// that is a sixth. Every message in a stage is a record of the log. A stage for which the log has
-// no record is marked as skipped, and its caption says so.
+// A replay usually has five stages: the failure, the suspicion, prepare, the promises, and the first
+// slot that the new leader has recorded. It begins at the fault that kept the old leader from
+// working, and each later failure or return of a node before the first ballot is a further stage.
+// Every message in a stage is a record of the log. A stage for which the log has no record is marked
+// as skipped, and its caption says so.
 //
 // # Format
 //
@@ -47,11 +48,14 @@ type Replay struct {
 	Measurement string `json:"measurement,omitempty"`
 }
 
-// The names of the stages, in their order.
+// The names of the stages. Those before Prepare follow the events, and may occur several times.
 const (
 	Failure   = "Failure"
 	Suspicion = "Suspicion"
+	StepDown  = "Step-down"
 	Restart   = "Restart"
+	Return    = "Return"
+	Meanwhile = "Meanwhile"
 	Prepare   = "Prepare"
 	Promises  = "Promises"
 	FirstSlot = "First slot"
@@ -63,15 +67,17 @@ type Stage struct {
 	Sentence string `json:"sentence"`
 	Detail   string `json:"detail"`
 	Skipped  bool   `json:"skipped,omitempty"` // the log has no record of this stage
-	// Elapsed is the time since the first stage that has one, as in "54 ms".
+	// Elapsed is the time since the first stage that has one, as in "54 ms". If the stage's events
+	// are far apart, it is a period, as in "1.0 s to 2.4 s".
 	Elapsed string `json:"elapsed,omitempty"`
 	// Nodes is the cluster at the end of the stage.
 	Nodes    []Node    `json:"nodes"`
 	Messages []Message `json:"messages,omitempty"`
 
-	at      int64 // the time of the stage's note
-	crash   int   // in the stage Failure, the index of the old leader's crash, or none
-	records []int // the indexes of the records that the stage shows
+	at      int64   // the time of the stage's note
+	times   []int64 // the times of its events, if it has several
+	crash   int     // in the stage Failure, the index of the old leader's crash, or none
+	records []int   // the indexes of the records that the stage shows
 }
 
 // A Node is the state of one node in a stage.
@@ -115,7 +121,7 @@ type Message struct {
 // Find returns the elections in a merged trace, oldest first. An election that was won before since
 // is left out. The first election that replaces the leader of the pause reports it.
 func Find(t *flight.Trace, since time.Time, pause Pause) []Election {
-	h := newHistory(t.Log, t.FirstLeader)
+	h := newHistory(t.Log, t.FirstLeader, t.Timeline)
 	var elections []Election
 	for _, c := range h.contests() {
 		wonAt := t.Began.Add(time.Duration(h.at(c.won)) * time.Microsecond)

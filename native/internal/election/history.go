@@ -3,10 +3,10 @@ package election
 import (
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/events"
+	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // none is the index of a record that does not exist.
@@ -18,15 +18,19 @@ type history struct {
 	ends map[int]int // the delivery or the loss of each send
 	// firstLeader leads when the log begins. It is trace.NoNode if that is unknown.
 	firstLeader trace.Node
+	absences    []absence
 }
 
-func newHistory(log *trace.Log, firstLeader uint8) *history {
+func newHistory(log *trace.Log, firstLeader uint8, picture *timeline.Timeline) *history {
 	h := &history{Log: log, ends: map[int]int{}}
 	h.firstLeader = h.node(firstLeader)
 	for i, x := range log.Records {
 		if x.Cause != 0 && (x.Kind == trace.Deliver || x.Kind == trace.Lose) {
 			h.ends[int(x.Cause)-1] = i
 		}
+	}
+	for n := range trace.Node(len(log.Nodes)) {
+		h.absences = slices.Concat(h.absences, h.absencesOf(n), h.unendedFreezes(n, picture))
 	}
 	return h
 }
@@ -114,33 +118,5 @@ func (h *history) node(id uint8) trace.Node {
 // isHigher compares two ballots. A record holds the negative of a real node's ballot.
 func isHigher(a, b int64) bool { return a < b }
 
-// outage returns the crash that a node has not recovered from before record i.
-func (h *history) outage(n trace.Node, i int) int {
-	last := h.last(0, i, func(x *trace.Record) bool {
-		return x.Node == n && (x.Kind == trace.Crash || isOwnEvent(x))
-	})
-	if last == none || h.Records[last].Kind != trace.Crash {
-		return none
-	}
-	return last
-}
-
 // isOwnEvent reports whether x shows that its node was running. The merger adds the other kinds.
 func isOwnEvent(x *trace.Record) bool { return x.Kind != trace.Crash && x.Kind != trace.Lose }
-
-// pause returns the period in which a node did not run, if it includes the time of record i.
-func (h *history) pause(n trace.Node, i int) (start int64, length time.Duration) {
-	wakes := h.first(i, len(h.Records), func(x *trace.Record) bool {
-		return x.Node == n && h.isNote(x, events.Wakes)
-	})
-	if wakes == none {
-		return 0, 0
-	}
-
-	length, err := time.ParseDuration(h.Names.Text(h.Records[wakes].Value))
-	start = h.at(wakes) - length.Microseconds()
-	if err != nil || start > h.at(i) {
-		return 0, 0
-	}
-	return max(start, 0), length
-}

@@ -23,6 +23,7 @@ func (d *director) prepare() {
 	for _, i := range d.prepares {
 		x := &d.Records[i]
 		d.show(&s, i, "prepare "+ballotText(x.Ballot), d.phaseOneEnd())
+		s.times = append(s.times, x.At)
 		if x.Ballot == d.ballot {
 			asked = append(asked, x.To)
 		} else if !slices.Contains(candidates, x.From) {
@@ -74,9 +75,15 @@ func (d *director) promises() {
 		d.nodes[x.From].Owner = d.Nodes[d.winner]
 		if d.arrivesBefore(i, d.won) {
 			inTime = append(inTime, x.From)
+			s.times = append(s.times, x.At)
 		} else if d.arrival(i) != none {
 			late = append(late, x.From)
 		}
+	}
+	meantime := d.markChangesDuringBallot(&s)
+	// The old leader may not have noticed yet that it has been replaced.
+	if d.old != trace.NoNode && d.nodes[d.old].Role == Leader {
+		d.set(d.old, Follower, "replaced")
 	}
 	d.set(d.winner, Leader, "leader")
 
@@ -102,9 +109,8 @@ func (d *director) promises() {
 			s.records = append(s.records, down)
 		}
 	}
-	if lost := d.markCasualties(&s); len(lost) > 0 {
-		details = append(details, say("%s %s stopped in the meantime.", d.list(lost),
-			agree(lost, "has", "have")))
+	if meantime != "" {
+		details = append(details, meantime)
 	}
 	if hasRefusal {
 		details = append(details, "A nack refuses a ballot that has been overruled.")
@@ -117,16 +123,17 @@ func (d *director) promises() {
 	d.add(s)
 }
 
-// markCasualties shows and returns the nodes that have stopped during the election.
-func (d *director) markCasualties(s *Stage) (lost []trace.Node) {
-	for n := range trace.Node(len(d.Nodes)) {
-		if crash := d.outage(n, d.won); crash != none && d.nodes[n].Role != Stopped {
-			d.set(n, Stopped, "stopped")
-			s.records = append(s.records, crash)
-			lost = append(lost, n)
+// markChangesDuringBallot shows the nodes that have failed or returned during phase 1, and says so.
+func (d *director) markChangesDuringBallot(s *Stage) string {
+	for _, x := range d.during {
+		s.include(x)
+		// A node that has returned may have promised since.
+		role := d.nodes[x.node].Role
+		if x.isFailure() || role == Stopped || role == Silent {
+			d.apply(x)
 		}
 	}
-	return lost
+	return d.recount(d.during, " in the meantime")
 }
 
 func isStepDownOf(n trace.Node) func(*trace.Record) bool {
@@ -136,6 +143,11 @@ func isStepDownOf(n trace.Node) func(*trace.Record) bool {
 func (d *director) slot() {
 	winner := d.name(d.winner)
 	first, found := d.firstSlot()
+	if !found && d.hasProposed() {
+		d.skip(FirstSlot,
+			say("%s has proposed an entry, but the recordings do not follow one until it is chosen.", winner), "")
+		return
+	}
 	if !found {
 		d.skip(FirstSlot, say("The recordings show no slot that %s has filled since.", winner),
 			"An idle cluster has nothing to write.")

@@ -12,18 +12,17 @@ import (
 // A director builds the stages of a contest in turn.
 type director struct {
 	*contest
+	story
 	nodes  []Node // the picture so far, by the log's numbers of the nodes
 	stages []Stage
 	title  string // what has happened to the old leader, as a clause, or ""
 }
 
 func (c *contest) replay() Replay {
-	d := &director{contest: c}
+	d := &director{contest: c, story: c.story()}
 	d.cast()
 
-	failedAt := d.failure()
-	d.suspicion()
-	d.restart(failedAt)
+	d.vacancy()
 	d.prepare()
 	d.promises()
 	d.slot()
@@ -86,7 +85,17 @@ func (d *director) setTimes() {
 		latest = max(latest, s.at)
 		s.at = latest
 		if !s.Skipped {
-			s.Elapsed = formatMicros(s.at - zero)
+			s.Elapsed = s.elapsedSince(zero)
 		}
 	}
+}
+
+func (s *Stage) elapsedSince(zero int64) string {
+	times := append(s.times, s.at)
+	first := max(slices.Min(times), zero)
+	last := slices.Max(times)
+	if last-first < togetherMicros {
+		return formatMicros(s.at - zero)
+	}
+	return formatMicros(first-zero) + " to " + formatMicros(last-zero)
 }

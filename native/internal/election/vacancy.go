@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -9,170 +10,262 @@ import (
 
 // This file builds the stages before the first ballot.
 
-// failure shows how the old leader's term ended. It returns the record from which on that is known.
-func (d *director) failure() int {
-	s := Stage{
-		Name:   Failure,
-		Detail: "Nothing can be written until the others have elected a leader.",
-		crash:  none,
-	}
-	from := d.began
-	if len(d.suspicions) > 0 {
-		from = min(from, d.suspicions[0])
-	}
-	others := d.markOutages(&s)
+// maxVacancyStages leaves room for the three stages of Paxos. The page plays at most twelve.
+const maxVacancyStages = 9
 
-	if d.old == trace.NoNode {
-		s.Sentence = "The recordings do not show an earlier leader, or what happened to it."
-		s.Detail = others
-		s.Skipped = true
-		d.add(s)
-		return d.start
+// vacancy shows the fault, and everything that has happened to the nodes until the first ballot.
+func (d *director) vacancy() {
+	if d.old != trace.NoNode && d.hasCause {
+		d.set(d.old, Leader, "leader")
+		d.nodes[d.old].Owner = d.Nodes[d.old]
+	}
+	for _, x := range d.earlier {
+		d.apply(x)
+	}
+	if !d.hasCause {
+		d.unknownFailure()
 	}
 
-	old := d.name(d.old)
-	crash := d.crashOfOldLeader()
-	stepDown := d.first(d.start, d.began, isStepDownOf(d.old))
-	pausedAt, pause := d.pause(d.old, from)
-	s.at = d.at(from)
-
-	switch {
-	case stepDown != none && (crash == none || stepDown < crash) && pause == 0:
-		from = stepDown
-		s.at = d.at(stepDown)
-		s.records = append(s.records, stepDown)
-		d.title = old + " steps down"
-		s.Sentence = say("%s is no longer the leader.", old)
-		s.Detail = "A leader steps down when it loses its majority, or is asked to."
-	case crash != none:
-		from = min(from, crash)
-		s.at = d.at(from)
-		s.crash = crash
-		s.records = append(s.records, crash)
-		d.set(d.old, Stopped, "stopped")
-		d.title = old + " stops"
-		s.Sentence = say("%s, the leader, has stopped, and the cluster has no leader.", old)
-	case pause != 0:
-		s.at = pausedAt
-		d.set(d.old, Silent, "frozen")
-		d.title = old + " freezes"
-		s.Sentence = say("%s, the leader, freezes, and does not run for %s.", old,
-			formatMicros(pause.Microseconds()))
-	case len(d.suspicions) > 0:
-		d.set(d.old, Silent, "silent")
-		d.title = old + " falls silent"
-		s.Sentence = say("%s, the leader, falls silent.", old)
-		s.Detail = "The recordings do not show when or why."
-		s.Skipped = true
-	default:
-		s.Sentence = say("The recordings show no failure of %s, the earlier leader.", old)
-		s.Detail = ""
-		s.Skipped = true
-	}
-
-	s.Detail = strings.TrimSpace(s.Detail + " " + others)
-	d.add(s)
-	return from
-}
-
-// markOutages shows the other nodes that are down before the election, and says so in a sentence.
-func (d *director) markOutages(s *Stage) string {
-	var down []trace.Node
-	for n := range trace.Node(len(d.Nodes)) {
-		crash := d.outage(n, d.began)
-		// The election may have had to wait for this node.
-		if restart := d.last(d.start, d.began, isRestartOf(n)); crash == none && restart != none {
-			crash = d.outageDuringVacancy(n, restart)
-		}
-		if crash == none {
-			continue
-		}
-
-		d.set(n, Stopped, "stopped")
-		s.records = append(s.records, crash)
-		if n != d.old {
-			down = append(down, n)
-		}
-	}
-	if len(down) == 0 {
-		return ""
-	}
-	stopped := "stopped"
-	if d.old != trace.NoNode && d.nodes[d.old].Role == Stopped {
-		stopped += " too"
-	}
-	return say("%s %s %s.", d.list(down), agree(down, "has", "have"), stopped)
-}
-
-func isRestartOf(n trace.Node) func(*trace.Record) bool {
-	return func(x *trace.Record) bool { return x.Kind == trace.Restart && x.Node == n }
-}
-
-// outageDuringVacancy returns the crash before a restart, unless a leader was at work afterwards.
-func (d *director) outageDuringVacancy(n trace.Node, restart int) int {
-	termEnds := func(x *trace.Record) bool {
-		return x.Node == d.old && (x.Kind == trace.Crash || x.Kind == trace.StepDown)
-	}
-	if d.old != trace.NoNode && d.first(d.start, restart, termEnds) == none {
-		return none
-	}
-	return d.outage(n, restart)
-}
-
-func (d *director) suspicion() {
-	// A node that is drawn as stopped may have a suspicion from before its crash, or after its restart.
-	d.suspicions = slices.DeleteFunc(d.suspicions, func(i int) bool {
-		return d.nodes[d.Records[i].Node].Role == Stopped
+	// An election that has waited for nodes to return needs no suspicion.
+	lacksSuspicion := !slices.ContainsFunc(d.story.vacancy, func(x change) bool {
+		return x.kind == suspects || x.isReturn()
 	})
-	if len(d.suspicions) == 0 {
+	room := maxVacancyStages - len(d.stages)
+	if lacksSuspicion {
+		room--
+	}
+
+	groups := group(d.story.vacancy)
+	if excess := len(groups) - room; excess > 0 {
+		middle := room / 2
+		d.showGroups(groups[:middle])
+		d.meanwhile(slices.Concat(groups[middle : middle+excess+1]...))
+		groups = groups[middle+excess+1:]
+	}
+	d.showGroups(groups)
+	if lacksSuspicion {
 		d.skip(Suspicion,
 			"No running node has recorded a suspicion of the leader before this election.", "")
-		return
 	}
 
-	var nodes []trace.Node
-	for _, i := range d.suspicions {
-		n := d.Records[i].Node
-		nodes = append(nodes, n)
-		if d.nodes[n].Role == Follower {
-			d.set(n, Follower, "suspects "+d.name(d.old))
+	for _, x := range d.earlier {
+		d.stages[0].include(x)
+	}
+}
+
+func (d *director) showGroups(groups [][]change) {
+	for _, changes := range groups {
+		var s Stage
+		switch first := changes[0]; {
+		case first.isFailure():
+			s = d.failure(changes)
+		case first.isReturn():
+			s = d.comeback(changes)
+		case first.kind == stepsDown:
+			s = d.stepDown(first)
+		default:
+			s = d.suspicion(changes)
+		}
+		d.addChanges(s, changes)
+	}
+}
+
+// addChanges ends a stage with the picture after the changes.
+func (d *director) addChanges(s Stage, changes []change) {
+	s.at = changes[0].at
+	s.crash = none
+	for _, x := range changes {
+		d.apply(x)
+		s.include(x)
+		s.times = append(s.times, x.at)
+		if x.record == d.oldCrash && x.record != none {
+			s.crash = x.record
 		}
 	}
+	d.add(s)
+}
 
-	s := Stage{Name: Suspicion, at: d.at(d.suspicions[0]), records: d.suspicions}
+func (s *Stage) include(x change) {
+	if x.record != none {
+		s.records = append(s.records, x.record)
+	}
+}
+
+// apply draws a change.
+func (d *director) apply(x change) {
+	switch x.kind {
+	case stops:
+		d.set(x.node, Stopped, "stopped")
+	case freezes:
+		d.set(x.node, Silent, "frozen")
+	case restarts:
+		d.set(x.node, Follower, "restarted")
+	case wakes:
+		d.set(x.node, Follower, "runs again")
+	case stepsDown:
+		d.set(x.node, Follower, "follower")
+	case suspects:
+		if d.nodes[x.node].Role == Follower {
+			d.set(x.node, Follower, "suspects "+d.name(d.old))
+		}
+	}
+	d.nodes[x.node].Owner = ""
+}
+
+// unknownFailure says that the recordings do not show how the old leader's term has ended.
+func (d *director) unknownFailure() {
+	s := Stage{Name: Failure, Skipped: true, at: d.from, crash: none}
+	switch {
+	case d.old == trace.NoNode:
+		s.Sentence = "The recordings do not show an earlier leader, or what happened to it."
+	case len(d.suspicions) > 0:
+		d.set(d.old, Silent, "silent")
+		d.title = d.name(d.old) + " falls silent"
+		s.Sentence = say("%s, the leader, falls silent.", d.name(d.old))
+		s.Detail = "The recordings do not show when or why."
+	default:
+		s.Sentence = say("The recordings show no failure of %s, the earlier leader.", d.name(d.old))
+	}
+	s.Detail = join(s.Detail, d.otherFailures(d.earlier, []trace.Node{d.old}, ""))
+	d.add(s)
+}
+
+// failure describes some nodes that stop together, or that freeze together.
+func (d *director) failure(changes []change) Stage {
+	s := Stage{Name: Failure}
+	isLed := d.old != trace.NoNode && d.nodes[d.old].Role == Leader
+	leader := slices.IndexFunc(changes, func(x change) bool { return isLed && x.node == d.old })
+	subjects := changes
+	if leader >= 0 {
+		subjects = changes[leader : leader+1]
+	}
+
+	nodes := nodesOf(subjects)
+	who := d.list(nodes)
+	verb := agree(nodes, "stops", "stop")
+	if changes[0].kind == freezes {
+		verb = agree(nodes, "freezes", "freeze")
+	}
+	if leader >= 0 {
+		d.title = who + " " + verb
+		who += ", the leader,"
+		s.Detail = "Nothing can be written until the others have elected a leader."
+	} else if isLed && d.lacksMajority(changes[len(changes)-1].at) {
+		s.Detail = say("%s, the leader, cannot write anything without a majority.", d.name(d.old))
+	}
+
+	switch length := commonLength(subjects); {
+	case length != 0:
+		s.Sentence = say("%s %s, and %s not run for %s.", who, verb, agree(nodes, "does", "do"),
+			formatMicros(length))
+	case leader >= 0 && changes[0].kind == stops:
+		s.Sentence = say("%s has stopped, and the cluster has no leader.", who)
+	default:
+		s.Sentence = say("%s %s.", who, verb)
+	}
+
+	others := changes
+	if len(d.stages) == 0 {
+		others = slices.Concat(d.earlier, changes)
+	}
+	s.Detail = join(s.Detail, d.otherFailures(others, nodes, " too"))
+	return s
+}
+
+// commonLength returns the length of some freezes, or 0 if they differ or have not ended.
+func commonLength(changes []change) int64 {
+	byLength := func(a, b change) int { return cmp.Compare(a.length, b.length) }
+	shortest := slices.MinFunc(changes, byLength).length
+	if slices.MaxFunc(changes, byLength).length-shortest >= togetherMicros {
+		return 0
+	}
+	return shortest
+}
+
+// otherFailures describes the failures of the nodes that a caption has not named yet.
+func (d *director) otherFailures(failures []change, named []trace.Node, suffix string) string {
+	others := slices.DeleteFunc(slices.Clone(failures), func(x change) bool {
+		return slices.Contains(named, x.node)
+	})
+	return d.recount(others, suffix)
+}
+
+// recount describes failures and returns in the present perfect, with a sentence for each kind.
+func (d *director) recount(changes []change, suffix string) (text string) {
+	participles := []string{stops: "stopped", freezes: "frozen", restarts: "restarted", wakes: "resumed"}
+	for kind, participle := range participles {
+		nodes := nodesOf(slices.DeleteFunc(slices.Clone(changes), func(x change) bool {
+			return x.kind != changeKind(kind)
+		}))
+		if len(nodes) > 0 {
+			text = join(text, say("%s %s %s%s.", d.list(nodes), agree(nodes, "has", "have"), participle, suffix))
+		}
+	}
+	return text
+}
+
+func (d *director) stepDown(x change) Stage {
+	s := Stage{
+		Name:     StepDown,
+		Sentence: say("%s is no longer the leader.", d.name(x.node)),
+		Detail:   "A leader steps down when it loses its majority, or is asked to.",
+	}
+	if d.lacksMajority(x.at) {
+		s.Detail = "It has lost its majority, so it steps down."
+	}
+	// The recordings show no other fault.
+	if len(d.stages) == 0 {
+		s.Name = Failure
+		s.Detail = join(s.Detail, d.otherFailures(d.earlier, nil, ""))
+	}
+	d.title = cmp.Or(d.title, d.name(x.node)+" steps down")
+	return s
+}
+
+func (d *director) suspicion(changes []change) Stage {
+	nodes := nodesOf(changes)
+	s := Stage{Name: Suspicion}
 	s.Sentence = say("%s %s that %s has failed.", d.list(nodes), agree(nodes, "suspects", "suspect"),
 		d.name(d.old))
 
-	sawClose := func(i int) bool { return d.sawConnectionClose(&d.Records[i]) }
+	sawClose := func(x change) bool { return d.sawConnectionClose(&d.Records[x.record]) }
 	switch {
-	case slices.ContainsFunc(d.suspicions, sawClose):
+	case slices.ContainsFunc(changes, sawClose):
 		s.Detail = "Its connections have closed, so there is no need to wait for an election timer."
 	case d.nodes[d.old].Role == Silent:
 		s.Detail = "A silent leader may only be slow, so the others wait for an election timer."
 	default:
 		s.Detail = "Its heartbeats no longer arrive."
 	}
-	d.add(s)
+	return s
 }
 
-// restart shows the nodes that have come back while the cluster had no leader.
-func (d *director) restart(from int) {
-	var nodes []trace.Node
-	s := Stage{Name: Restart, Detail: "An election needs a majority of the nodes."}
-	for _, i := range d.restarts(from) {
-		n := d.Records[i].Node
-		if d.outage(n, d.began) != none || slices.Contains(nodes, n) {
-			continue
-		}
-		d.set(n, Follower, "restarted")
-		nodes = append(nodes, n)
-		s.records = append(s.records, i)
+// comeback describes some nodes that restart together, or that wake together.
+func (d *director) comeback(changes []change) Stage {
+	nodes := nodesOf(changes)
+	s := Stage{
+		Name:     Restart,
+		Sentence: say("%s %s.", d.list(nodes), agree(nodes, "restarts", "restart")),
+		Detail:   "An election needs a majority of the nodes.",
 	}
-	if len(nodes) == 0 {
-		return
+	if changes[0].kind == wakes {
+		s.Name = Return
+		s.Sentence = say("%s %s again.", d.list(nodes), agree(nodes, "runs", "run"))
 	}
-
-	s.at = d.at(s.records[0])
-	s.Sentence = say("%s %s.", d.list(nodes), agree(nodes, "restarts", "restart"))
-	d.add(s)
+	if d.lacksMajority(changes[len(changes)-1].at) {
+		s.Detail = "An election needs a majority of the nodes, and there are still too few."
+	}
+	return s
 }
+
+// meanwhile sums up the changes for which a replay has no room.
+func (d *director) meanwhile(changes []change) {
+	s := Stage{
+		Name:     Meanwhile,
+		Sentence: say("%d more events happen at %s.", len(changes), d.list(nodesOf(changes))),
+		Detail:   "They are too many to show one by one. The picture shows the cluster after the last one.",
+	}
+	d.addChanges(s, changes)
+}
+
+func join(sentences, more string) string { return strings.TrimSpace(sentences + " " + more) }

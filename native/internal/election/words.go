@@ -42,9 +42,9 @@ func compareNames(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-// agree returns the form of a verb whose subject is a list of nodes.
-func agree(nodes []trace.Node, singular, plural string) string {
-	if len(nodes) == 1 {
+// agree returns the form of a word that agrees in number with a list.
+func agree[T any](list []T, singular, plural string) string {
+	if len(list) == 1 {
 		return singular
 	}
 	return plural
