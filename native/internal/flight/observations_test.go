@@ -127,3 +127,39 @@ func TestPrependRestoresOnlyTheEventsThatAreGone(t *testing.T) {
 		require.Equal(t, c.want, string(r.Events))
 	}
 }
+
+// killAndRestart causes an outage, in which the leader and another node are killed one by one.
+func (c *scriptedCluster) killAndRestart(leader, other int) {
+	for _, node := range []int{leader, other} {
+		c.kill(node)
+		c.run(2 * time.Second)
+	}
+	for _, node := range []int{leader, other} {
+		c.restart(node)
+		c.recordings[node].Dead = false
+		c.run(time.Second)
+	}
+	c.elect(other)
+	c.run(5 * time.Second)
+}
+
+func TestAccountListsEveryEventOfThreeOutages(t *testing.T) {
+	c := newObservedCluster()
+	for leader := 1; leader <= 3; leader++ {
+		c.killAndRestart(leader, leader%3+1)
+	}
+
+	text := c.observedAccount()
+	require.Equal(t, 3, strings.Count(text, ", the leader, is killed."), text)
+	require.Equal(t, 6, strings.Count(text, " is killed."), text)
+	require.Equal(t, 6, strings.Count(text, " starts again"), text)
+}
+
+func TestFoldedKillsAreCalledKills(t *testing.T) {
+	c := newObservedCluster()
+	for range 5 {
+		c.killAndRestart(1, 2)
+		c.killAndRestart(2, 1)
+	}
+	require.Contains(t, c.observedAccount(), "Node 1 is killed 10 times")
+}

@@ -76,10 +76,10 @@ func TestOnlyOutageIsListedAmongHarmlessRestarts(t *testing.T) {
 	c := newScriptedCluster()
 	c.restartRepeatedly(3, 4)
 	c.loseQuorum()
-	c.restartRepeatedly(3, 8)
+	c.restartRepeatedly(3, 16)
 
 	text := c.accountText()
-	require.Contains(t, text, "Node 3 shuts down 12 times")
+	require.Contains(t, text, "Node 3 shuts down 20 times")
 	require.Contains(t, text, "10:09:24.0  Nodes 1 (the leader) and 2 fall silent")
 	require.Contains(t, text, "The cluster has no quorum for 6.0 s.")
 	require.Contains(t, text, "Node 1 leads again, after 6.5 s without a working leader.")
@@ -97,9 +97,11 @@ func TestShortenedAccountKeepsTheLongestOutageAndCriticalConditions(t *testing.T
 		c.isolate(3, false)
 		c.run(5 * time.Second)
 	}
-	for _, warning := range []health.Name{health.Overloaded, health.SnapshotFailed, health.ClocksDiffer} {
-		for node := 1; node <= 3; node++ {
-			c.suffer(node, warning, 2*time.Second)
+	for _, k := range health.Table {
+		if k.IsRecorded() && k.Severity != health.Critical {
+			for node := 1; node <= 3; node++ {
+				c.suffer(node, k.Name, 2*time.Second)
+			}
 		}
 	}
 
@@ -108,8 +110,8 @@ func TestShortenedAccountKeepsTheLongestOutageAndCriticalConditions(t *testing.T
 	require.Contains(t, text, "Node 3 reports "+fullDisk)
 	require.Contains(t, text, "Nodes 1 (the leader) and 2 fall silent")
 	require.Contains(t, text, "after 6.5 s without a working leader")
-	require.Contains(t, text,
-		"only counts 3 restarts, 2 returns of a node, 3 health reports, 1 shutdown and 2 silences between nodes.")
+	require.Regexp(t, `This line sums up other events from here to [\d:.]+: nodes 1, 2 and 3 start, `+
+		`node 3 regains contact 2 times, .*node 3 shuts down, and node 3 loses contact with a peer 2 times\.`, text)
 }
 
 func TestCriticalConditionsThatDoNotFitAreNamed(t *testing.T) {

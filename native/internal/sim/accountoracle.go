@@ -177,7 +177,7 @@ func (v *accountView) timeOf(at events.Time) time.Duration {
 
 var (
 	electionPattern = regexp.MustCompile(`(?i)^(?:node \d+ hands over, and )?node \d+ (?:leads|became the leader)`)
-	countedPattern  = regexp.MustCompile(`only counts .*?(\d+) elections?\b`)
+	countedPattern  = regexp.MustCompile(`sums up other events .*? wins? (\d+) elections?\b`)
 	foldedPattern   = regexp.MustCompile(`elects a leader (\d+) times`)
 )
 

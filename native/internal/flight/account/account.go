@@ -36,8 +36,8 @@ import (
 // Time is a number of microseconds.
 type Time = events.Time
 
-// MaxLines is the length of an account that a reader takes in at a glance.
-const MaxLines = 13
+// MaxLines limits an account. It has room for every event of three or four outages.
+const MaxLines = 30
 
 // A Recording holds the events of one node, after events.Align.
 type Recording struct {

@@ -56,6 +56,7 @@ type fact struct {
 	folded    []*fact       // the repetitions that it stands for
 
 	isFault        bool // it is the onset of a fault, or a change, rather than a consequence
+	isKill         bool // the parent process has seen a signal end the node
 	isCritical     bool // it is a critical condition, or an error that has stopped a node
 	beginsIncident bool
 }
@@ -247,6 +248,7 @@ func (h *History) endFacts(n *node, p *process) []*fact {
 		}
 	case killed:
 		f = end(deaths, "{nodes} is killed", "{nodes} are killed")
+		f.isKill = true
 	case exited:
 		f = end(deaths, "{nodes} exits without recording a shutdown",
 			"{nodes} exit without recording a shutdown")

@@ -10,34 +10,48 @@ import (
 // minRepetitions is the number of similar facts from which one line can stand for all of them.
 const minRepetitions = 3
 
-// repeatedClauses holds the singular and the plural that describe the repetitions of each topic. A
-// topic without an entry is not folded. Health reports count their own repetitions.
-var repeatedClauses = [omissions][2]string{
-	emptyStarts:    {"{nodes} starts without any data", "{nodes} start without any data"},
-	starts:         {"{nodes} starts", "{nodes} start"},
-	returns:        {"{nodes} regains contact", "{nodes} regain contact"},
-	elections:      {"the cluster elects a leader", ""},
-	shutdowns:      {"{nodes} shuts down", "{nodes} shut down"},
-	deaths:         {"{nodes} ends without a shutdown", "{nodes} end without a shutdown"},
-	pauses:         {"{nodes} pauses", "{nodes} pause"},
-	disappearances: {"{nodes} falls silent", "{nodes} fall silent"},
-	cuts:           {"{nodes} loses contact with a peer", "{nodes} lose contact with a peer"},
-	quorumLosses:   {"the cluster loses its quorum", ""},
+// briefClauses holds the singular and the plural that describe any fact of a topic.
+var briefClauses = [omissions][2]string{
+	emptyStarts:       {"{nodes} starts without any data", "{nodes} start without any data"},
+	starts:            {"{nodes} starts", "{nodes} start"},
+	returns:           {"{nodes} regains contact", "{nodes} regain contact"},
+	elections:         {"the cluster elects a leader", ""},
+	membershipChanges: {"the membership changes", ""},
+	reports:           {"{nodes} reports a health condition", "{nodes} report health conditions"},
+	shutdowns:         {"{nodes} shuts down", "{nodes} shut down"},
+	deaths:            {"{nodes} ends without a shutdown", "{nodes} end without a shutdown"},
+	lastLines:         {"the recording of {nodes} ends", "the recordings of {nodes} end"},
+	pauses:            {"{nodes} pauses", "{nodes} pause"},
+	disappearances:    {"{nodes} falls silent", "{nodes} fall silent"},
+	cuts:              {"{nodes} loses contact with a peer", "{nodes} lose contact with a peer"},
+	quorumLosses:      {"the cluster loses its quorum", ""},
+	slowPeriods:       {"commands become slow", ""},
+}
+
+// unfoldedTopics have facts that differ too much for one line to stand for several. Health reports
+// count their own repetitions.
+var unfoldedTopics = []topic{membershipChanges, reports, lastLines, slowPeriods, observations}
+
+// brief returns the singular and the plural that describe a fact without its details.
+func (f *fact) brief() [2]string {
+	if f.isKill || f.topic == observations {
+		return [2]string{f.singular, f.plural}
+	}
+	return briefClauses[f.topic]
 }
 
 // repetitions returns the groups of facts that say the same about the same nodes.
 func repetitions(facts []*fact) (groups [][]*fact) {
 	type subject struct {
-		topic            topic
-		nodes, quotation string
+		clause, nodes, quotation string
 	}
 	index := map[subject]int{}
 	for _, f := range facts {
-		clauses := repeatedClauses[f.topic]
-		if clauses[0] == "" {
+		if slices.Contains(unfoldedTopics, f.topic) {
 			continue
 		}
-		key := subject{topic: f.topic, quotation: f.quotation}
+		clauses := f.brief()
+		key := subject{clause: clauses[0], quotation: f.quotation}
 		// A clause without a plural is about the whole cluster.
 		if clauses[1] != "" {
 			key.nodes = nodesText(f.nodes, 0)
@@ -63,8 +77,8 @@ func (h *History) fold(group []*fact) *fact {
 		topic:     first.topic,
 		nodes:     first.nodes,
 		leader:    first.leader,
-		singular:  repeatedClauses[first.topic][0],
-		plural:    repeatedClauses[first.topic][1],
+		singular:  first.brief()[0],
+		plural:    first.brief()[1],
 		quotation: first.quotation,
 		closing:   fmt.Sprintf(" %d times from here to {by}", len(group)),
 		by:        group[len(group)-1].at,

@@ -2,8 +2,9 @@ package account
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
@@ -14,25 +15,6 @@ const (
 	// maxCauses limits the faults that explain an outage, which leaves lines for critical conditions.
 	maxCauses = 3
 )
-
-// topicNouns holds the singular and the plural by which each topic is counted.
-var topicNouns = [omissions][2]string{
-	shutdowns:         {"shutdown", "shutdowns"},
-	deaths:            {"end without a shutdown", "ends without a shutdown"},
-	lastLines:         {"end of a recording", "ends of recordings"},
-	pauses:            {"pause", "pauses"},
-	disappearances:    {"silence of a node", "silences of a node"},
-	cuts:              {"silence between nodes", "silences between nodes"},
-	quorumLosses:      {"loss of the quorum", "losses of the quorum"},
-	emptyStarts:       {"start without data", "starts without data"},
-	starts:            {"restart", "restarts"},
-	returns:           {"return of a node", "returns of a node"},
-	elections:         {"election", "elections"},
-	membershipChanges: {"change of membership", "changes of membership"},
-	reports:           {"health report", "health reports"},
-	slowPeriods:       {"slow period", "slow periods"},
-	observations:      {"other event", "other events"},
-}
 
 // markIncidents marks the first fault, and each fault that follows a time without news.
 func markIncidents(facts []*fact) {
@@ -193,7 +175,7 @@ func (h *History) omission(omitted []*fact, listed map[*fact]bool) *fact {
 		summary.by = max(summary.by, f.at)
 	}
 
-	summary.singular = "from here to {by}, the account only counts " + countFacts(counted)
+	summary.singular = "this line sums up other events from here to {by}: " + sumUp(counted)
 	if names := criticalNames(counted); len(names) > 0 {
 		summary.singular += ". The reports include " + listText(names)
 	}
@@ -211,23 +193,51 @@ func (h *History) leaderlessShare(during span) string {
 	return ". There is no working leader for " + total.text() + " of that time"
 }
 
-func countFacts(facts []*fact) string {
-	var counts [omissions]int
-	for _, f := range facts {
-		if f.topic == cuts {
-			counts[f.topic]++
-		} else {
-			counts[f.topic] += max(len(f.nodes), 1) * max(f.count, 1)
-		}
-	}
+// sumUp describes some facts with a clause for each kind, which names its nodes.
+func sumUp(facts []*fact) string {
+	facts = slices.Clone(facts)
+	slices.SortStableFunc(facts, func(a, b *fact) int { return cmp.Compare(a.topic, b.topic) })
 
-	var items []string
-	for t, count := range counts {
-		if count > 0 {
-			items = append(items, strconv.Itoa(count)+" "+topicNouns[t][min(count, 2)-1])
+	var clauses []string
+	for len(facts) > 0 {
+		kind := facts[0].brief()
+		var alike, others []*fact
+		for _, f := range facts {
+			if f.brief() == kind {
+				alike = append(alike, f)
+			} else {
+				others = append(others, f)
+			}
 		}
+		clauses = append(clauses, sumUpAlike(alike))
+		facts = others
 	}
-	return listText(items)
+	return clausesText(clauses)
+}
+
+func sumUpAlike(facts []*fact) string {
+	var nodes []uint8
+	count := 0
+	for _, f := range facts {
+		nodes = append(nodes, f.nodes...)
+		count += max(len(f.nodes), 1) * max(f.count, 1)
+	}
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
+
+	brief := facts[0].brief()
+	clause := pick(nodes, brief[0], cmp.Or(brief[1], brief[0]))
+	switch {
+	case facts[0].topic == elections && count == 1:
+		clause = "{nodes} wins 1 election"
+	case facts[0].topic == elections:
+		clause = fmt.Sprintf("{nodes} %s %d elections", pick(nodes, "wins", "win"), count)
+	case len(nodes) > 1 && count > len(nodes):
+		clause += fmt.Sprintf(" %d times in all", count)
+	case len(nodes) <= 1 && count > 1:
+		clause += fmt.Sprintf(" %d times", count)
+	}
+	return strings.ReplaceAll(clause, "{nodes}", nodesText(nodes, 0))
 }
 
 // criticalNames returns the names of the critical conditions among some facts.
