@@ -80,7 +80,7 @@ func findAndShareQuorums(t *testing.T, v viewport) {
 	}
 	safe := share("safe", safeAnswer)
 	// The number of states bounds the time that the search takes, on any machine.
-	require.Contains(t, p.text(".answer"), "no violation in 130,502 states")
+	require.Contains(t, p.text(".answer"), "no violation in 123,654 states")
 	require.Contains(t, p.text(".answer"), "Safe means that once a value is chosen")
 	requireFormInPlace()
 	require.Empty(t, p.accessibilityViolations())

@@ -118,13 +118,15 @@ func TestEditorOffersOnlyValidCompletions(t *testing.T) {
 	const offered = `[...document.querySelector(".editor").shadowRoot
 		.querySelectorAll(".cm-tooltip-autocomplete .cm-completionLabel")]
 		.map((o) => o.textContent)`
+	p.do(editorJS + `.focus(); getSelection().selectAllChildren(` + editorJS + `);
+		getSelection().collapseToEnd()`)
+	// The cursor stays where it is, also when an error appears below its line.
 	typed := func(text string) {
-		p.do(editorJS + `.focus(); getSelection().selectAllChildren(` + editorJS + `);
-			getSelection().collapseToEnd();
-		document.execCommand("insertText", false, "` + text + `")`)
+		p.do(`document.execCommand("insertText", false, "` + text + `")`)
 	}
 	typed(`\ncr`)
 	p.wait(offered + `.join() === "crash"`)
+	p.wait(`document.querySelector(".editor").shadowRoot.querySelector(".cm-remark")`)
 	typed(`ash 1 kee`)
 	p.wait(offered + `.join() === "keeping"`)
 }
