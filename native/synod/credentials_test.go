@@ -91,7 +91,7 @@ func TestByteOrderMarkIsRefusedOnlyInANewPassword(t *testing.T) {
 
 func TestCommandsReadCertificatesWithAByteOrderMark(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("`synod ctl` converts such files only on Linux")
+		testenv.Missing(t, "`synod ctl` converts such files only on Linux")
 	}
 	testenv.Slow(t)
 	t.Parallel()

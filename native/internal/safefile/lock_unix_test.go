@@ -59,7 +59,7 @@ func TestLockHasOneHolderAtATime(t *testing.T) {
 
 func TestLockFileOfRootBelongsToTheOwnerOfItsDirectory(t *testing.T) {
 	if os.Getuid() != 0 {
-		t.Skip("only root can give a file away")
+		testenv.Missing(t, "only root can give a file away")
 	}
 	const nobody = 65534
 	dir := t.TempDir()
