@@ -150,6 +150,9 @@ var accessRoutes = []struct {
 	want             byPort
 }{
 	{"/", "GET /", byPort{"http": "403 200 200"}},
+	// Under `synod play`, these two only redirect to its page.
+	{"/{$}", "GET /", byPort{"http": "403 200 200"}},
+	{"/index.html", "GET /index.html", byPort{"http": "403 200 200"}},
 	{"GET /cluster.json", "", byPort{"http": "403 200 200"}},
 	{"GET /trace", "UPGRADE /trace", byPort{"http": "403 101 403"}},
 	{"GET /kv", "UPGRADE /kv", byPort{"client": "TLS 101 403", "http": "403 101 403",
