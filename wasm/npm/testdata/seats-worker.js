@@ -38,7 +38,7 @@ class Seats extends DurableObject {
   }
 
   async #saveLater() {
-    await null;
+    await Promise.resolve();
     this.kv.put("late", true);
   }
 }
