@@ -23,6 +23,12 @@ const TOO_LONG = "This run is too long for another action. Rewind it, or start a
 const BROKEN =
   "A guarantee has failed, so this run has stopped. Rewind it, or start a new cluster.";
 
+/** The time at which a run has stopped by itself, and the conflict that stopped it, if any. */
+interface Stop {
+  end: number;
+  conflict?: Finding;
+}
+
 export class LiveRun {
   script = Script.fresh();
   /** The playhead, in milliseconds. */
@@ -118,31 +124,38 @@ export class LiveRun {
     await this.show(end);
   }
 
-  private async show(time: number): Promise<void> {
-    const at = Math.max(1, Math.round(this.over ? Math.min(time, this.end) : time));
+  /**
+   * Moves the playhead. The run changes only once the last frame has arrived, because the address
+   * can be saved, and the screen drawn, while the core is working.
+   */
+  private async show(time: number, stop?: Stop): Promise<void> {
+    const isOver = this.over || stop !== undefined;
+    const end = stop?.end ?? this.end;
+    const conflict = stop?.conflict ?? this.conflict;
+    const at = Math.max(1, Math.round(isOver ? Math.min(time, end) : time));
+
     // The history scrolls only when the playhead would leave it.
     const margin = Math.round(this.span * MARGIN);
-    const latest = Math.min(at + this.span - margin, Math.max(at, this.end) + margin);
+    const latest = Math.min(at + this.span - margin, Math.max(at, end) + margin);
     this.historyEnd = Math.max(Math.min(this.historyEnd, latest), at + margin, this.span);
     const { historyEnd } = this;
     const { json, over } = await this.core.live("frame", at, historyEnd - this.span, historyEnd);
     const frame = JSON.parse(json) as Frame;
-    if (frame.conflict && !this.conflict) {
+
+    if (frame.conflict && !conflict) {
       // Go back to the moment of the failure, so that it does not depend on the frame rate.
-      this.conflict = frame.conflict;
-      this.over = true;
-      this.end = frame.conflict.at + 1;
-      return await this.show(at);
+      return await this.show(at, { end: frame.conflict.at + 1, conflict: frame.conflict });
     }
-    if (over && !this.over) {
+    if (over && !isOver) {
       // The run has stopped short of the requested time.
-      this.over = true;
-      this.end = await this.core.live("eventTime", frame.events);
-      return await this.show(at);
+      return await this.show(at, { end: await this.core.live("eventTime", frame.events) });
     }
+
     this.frame = frame;
     this.at = at;
-    this.end = Math.max(this.end, at);
+    this.end = Math.max(end, at);
+    this.over = isOver;
+    this.conflict = conflict;
   }
 
   /** Runs the requests one at a time, so that the playhead cannot move in the middle of one. */

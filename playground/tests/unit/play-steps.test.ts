@@ -17,8 +17,12 @@ const RUNS = process.env.SYNOD_SOAK ? 100 : 3;
 
 const wasm = readFileSync(process.env.SYNOD_WASM ?? "../bin/synod.wasm");
 const instance = new Instance(new WebAssembly.Module(wasm));
-const live = (name: keyof LiveOperations, ...args: unknown[]) =>
-  Reflect.apply(liveOperations[name], undefined, [instance, ...args]);
+/** It is called whenever the run waits for the core, which is when a page's timers can fire. */
+let whileWaiting = () => {};
+const live = (name: keyof LiveOperations, ...args: unknown[]) => {
+  whileWaiting();
+  return Reflect.apply(liveOperations[name], undefined, [instance, ...args]);
+};
 const run = new LiveRun({ live } as unknown as Core);
 
 /** Returns a source of repeatable random numbers below a limit. */
@@ -78,6 +82,22 @@ for (const step of steps.filter(({ survives }) => survives && survives !== "drop
       assertGuaranteesHold();
     }
   });
+
+// Otherwise an address that is saved meanwhile would open the run before its failure.
+test("A run does not look rewound while it goes back to the moment of a failure", async (t) => {
+  let looksRewound = false;
+  whileWaiting = () => {
+    looksRewound ||= run.rewound;
+  };
+  t.after(() => {
+    whileWaiting = () => {};
+  });
+
+  await play(steps.find((step) => step.lacks)!, 1);
+
+  assert.ok(run.conflict);
+  assert.equal(looksRewound, false);
+});
 
 for (const step of steps) {
   const safeguard = step.lacks;
