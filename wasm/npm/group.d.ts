@@ -57,7 +57,7 @@ export abstract class Replicated<Command = unknown, Query = unknown> extends Bas
    * first command, before a snapshot or a rise, and for `import`, `recover` and `export({ from })`.
    *
    * A snapshot skips the check if the state is above 10 MB. In a class without a version, it skips
-   * the check above 2 MB, or if the constructor has named parameters, unless JSON changes a value.
+   * the check above 2 MB, unless JSON changes a value.
    */
   abstract restore(saved: unknown, version?: number): void;
   /**

@@ -80,7 +80,7 @@ export function isWipeForbidden(app: App): boolean {
   return isExercise(app) && forbidsWipes(app.run.state.describe!);
 }
 
-/** An answer from release 0.11, or from an editor, can have a wipe that the menu does not offer. */
+/** An answer that was loaded or edited as text can have a wipe that the menu does not offer. */
 export function hasForbiddenWipe(app: App): boolean {
   return isWipeForbidden(app) && wipesDisk(app.run.state.text);
 }

@@ -63,7 +63,7 @@ const OTHER_VERSION = "This version of Synod cannot draw the timeline of this tr
 
 const timelines = new WeakMap<Trace, StoredTimeline>();
 
-/** Returns the timeline of a trace. One that release 0.11 or earlier has written has none. */
+/** Returns the timeline of a trace. A trace of release 0.11 or earlier has none. */
 export function timelineOf(trace: Trace): StoredTimeline {
   const first = accountOf(trace)[0];
   if (!first) return {};

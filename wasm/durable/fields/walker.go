@@ -17,7 +17,7 @@ const (
 	previewDepth = 4
 )
 
-// These stand in for digests.
+// These values are used in place of a computed digest.
 const (
 	nothing    = 0 // nil, empty or ignored
 	unfinished = 1 // a value that contains itself, or that has been postponed

@@ -42,7 +42,7 @@ class Ledger {
 /** The part of a snapshot that is stored as JSON. `version` is the number of its format. */
 interface Saved {
   version: 1 | 2;
-  /** In format 1, says that JSON has changed no value of the state. Package 0.12 never does. */
+  /** In format 1, says that JSON has changed no value of the state. Package 0.12 omits it. */
   exact?: true | undefined;
   time: number;
   done: [id: string, [at: number, Outcome]][];

@@ -54,7 +54,7 @@ function unconfirmed(events: TraceEvent[], node: string, before: number): TraceE
 }
 
 /**
- * Returns the time just after a silent replica's last sign of life. The others may have replaced it
+ * Returns the time just after a silent replica's last message. The others may have replaced it
  * long before the trace was taken, and its crash must come before its effects.
  */
 function silentSince(events: TraceEvent[], node: string): number {
