@@ -14,7 +14,13 @@ declare const Base: abstract new () => unknown extends Brand ? object : Brand;
  *
  * A subclass should declare two static members, which REPLICATED-operations.md explains:
  * `version`, a positive integer, and `versionOf(command)`, which returns the version that a command
- * needs, or undefined for an unknown command. Without `version`, all values are stored as JSON.
+ * needs, or undefined for an unknown command.
+ *
+ * Without `version`, all values are stored as JSON. A result whose contents JSON would drop arrives
+ * intact, unless a version would not allow it either, as with an instance of your own class. It
+ * then arrives as JSON, and the object logs a warning. A Date in the state that becomes a string
+ * only turns off the comparison of states, and that of results once a snapshot holds it. While
+ * states differ, the replicas keep their logs only if one of them is known to be wrong.
  *
  * `static caches = ["index"]` lists the fields that `save` and `restore` need not bring back. If any
  * other field would be lost, the group keeps its log, and `status()` names the field.
@@ -88,6 +94,11 @@ export interface GroupOptions {
    * Three location hints, such as "wnam", one for each replica. A hint applies only when its object
    * is created. Without hints, all three objects are created near the first caller, so one
    * troubled region can stop the group. An unknown hint is logged.
+   *
+   * The leader hands over once its commands and reads have needed more than 500 ms to reach a
+   * majority for 3 s, and it logs that. The other two replicas must be healthy, and a round trip
+   * between them must take at most half as long as the leader waits. If the next leader is slow
+   * too, the pause between hand-overs grows to about five minutes.
    */
   locations?: readonly string[];
   /**
