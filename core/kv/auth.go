@@ -108,7 +108,7 @@ func (a *Auth) Token(id string) *Token {
 // accounts are invalid, and TooLarge if they exceed MaxAccountsBytes.
 func (b *Builder) Accounts(all Accounts) Code {
 	if len(all.Users)+len(all.Roles) == 0 && !all.Enabled {
-		return OK // keep the feature level, so that older releases can use the store
+		return OK // there is nothing that needs a higher feature level
 	}
 	c := decoder{data: appendAuth(nil, &Auth{accounts: all})}
 	if len(c.data) > MaxAccountsBytes+1 { // +1 for the length of the empty token list

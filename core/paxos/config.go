@@ -46,12 +46,16 @@ type Config struct {
 
 // These values of [Config.Rules] select earlier rules for progress, with which stored recordings
 // and scenarios replay. They are as safe as the newest rules, but can leave a cluster unavailable.
+//
+// While the leader has such rules, a driver that has reported lost votes must propose commands
+// until the slots of those votes are chosen. Otherwise one more failure can prevent every election.
 const (
 	// RulesOfRelease04 selects version 1 of the rules. It ignores [Replica.Suspect], and may elect
 	// no leader after a disk has lost votes, or beside a replaced disk that keeps running.
 	RulesOfRelease04 uint8 = 1
 	// RulesOfRelease03 selects version 0. In addition, it never reports [Output.Settled], fetches
-	// missed entries from several peers at once, and recovers more slowly with a witness.
+	// missed entries from several peers at once, and recovers more slowly with a witness. No node
+	// can rely on Settled while a voter has this version.
 	RulesOfRelease03 uint8 = 255
 )
 

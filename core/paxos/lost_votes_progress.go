@@ -7,7 +7,7 @@ package paxos
 // A node's heartbeats name the slots of its lost votes. A leader fills those slots, so that the
 // damage does not outlast a quiet period. While there is no leader, the heartbeats tell the intact
 // nodes whose promises will not count for them, so that they leave the election to a node that can
-// win it. Earlier releases ignore this part of a heartbeat.
+// win it. Earlier rules ignore this part of a heartbeat.
 
 // resolvesLostVotes reports whether this node reports its lost votes, and fills those of its peers.
 func (r *Replica) resolvesLostVotes() bool { return r.rulesVersion >= 2 }

@@ -97,7 +97,7 @@ type Entry struct {
 // Witness uses it to reply to a Fetch.
 //
 // The VBallot of a Fetch is 0, unless the sender's disk has lost the entries. It then says that the
-// entries which were accepted in Span at exactly VBallot are chosen. Releases up to 0.3 ignore it.
+// entries which were accepted in Span at exactly VBallot are chosen.
 //
 // From and To are the sender and the recipient, and Life is the sender's incarnation. In a reply,
 // Echo is the incarnation of the node that made the request. Era is the configuration of the slots

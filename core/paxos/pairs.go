@@ -26,8 +26,7 @@ type announcedLeaderAccepts struct {
 
 // ShareVotes turns on pairs for writes. A follower and the leader are a pair if they form an accept
 // quorum. While this node leads, it sends Voted messages to each of the given peers with which it
-// is a pair. The set is empty after Open, and may be changed at any time. Releases up to 0.3 cannot
-// decode the message.
+// is a pair. The set is empty after Open, and may be changed at any time.
 //
 // Such a peer learns that a slot is chosen one round trip sooner. In return, a read at the leader
 // waits until the shared slots are chosen, even under a lease. Nothing is shared during a

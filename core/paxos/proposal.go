@@ -174,7 +174,7 @@ func (r *Replica) onAccepted(m *Message) {
 const ackStatusBufferFull = 1
 
 // ackStatusWitnessBufferFull is like ackStatusBufferFull, but comes from a witness, whose Accepted
-// replies give its chosen prefix only as the start of their span. Releases up to 0.3 ignore it.
+// replies give its chosen prefix only as the start of their span.
 const ackStatusWitnessBufferFull = 2
 
 // onPeerWindowFull handles a reply from a peer that has space only for the first undecided slot.

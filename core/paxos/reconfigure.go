@@ -11,7 +11,8 @@ package paxos
 // quorum needs.
 //
 // In addition to the refusals of Propose, Reconfigure returns Stale if base is not the newest
-// configuration, and Malformed if m is not a valid successor. It does not retain m.
+// configuration, and Malformed if m is not a valid successor. It returns Full if m makes a replaced
+// disk a voter again before its replacement has taken effect. It does not retain m.
 func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 	ref, counter := r.mayPropose()
 	switch {

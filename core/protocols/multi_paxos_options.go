@@ -82,7 +82,7 @@ var multiPaxosOptions = []Option{
 	{
 		Name:   "rules",
 		Values: []string{"2", "1", "0"},
-		Doc:    "the version of the rules for progress: 2 is that of a real node, 1 reproduces the runs of release 0.4, and 0 those of release 0.3",
+		Doc:    "the version of the rules for progress: 2 is that of a real node, 1 ignores a detected crash and may elect no leader after lost votes, and 0 also catches up from several peers at once",
 	},
 	{
 		Name:   "pairs",
@@ -125,7 +125,7 @@ var multiPaxosOptions = []Option{
 	{
 		Name:   "defaults",
 		Values: []string{"newest", "0.12"},
-		Doc:    "the defaults of the other options: 0.12 stands for rules=0 damage=stop repair=memory, and is added to the links of that release and earlier ones",
+		Doc:    "the defaults of the other options: 0.12 stands for rules=0 damage=stop repair=memory, which keeps the run of an old link",
 	},
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // With the option pairs, a follower that forms an accept quorum with its leader answers in one
-// round trip. The servers that the option leaves out behave like nodes of an earlier release.
+// round trip. The servers that the option leaves out need two round trips as followers.
 
 // parseQuorumPairsOption reads which servers act as pairs.
 func (c *multiPaxosCluster) parseQuorumPairsOption(p *sim.Place, o Options) error {

@@ -10,6 +10,6 @@ metadata:
 data:
   SYNOD_AUTO_REPLACE: 5m # a pod with a new volume votes once the old one has been gone this long
   SYNOD_AUTO_COMPACTION_RETENTION: 24h
-  # A pod does not start unless the secret has this file. The manifest of release 0.5 does not mount
-  # it, so this key has a name that only the current manifest reads.
+  # A pod does not start unless the secret has this file. Only a manifest that mounts the file
+  # reads this key, which is why it does not begin with SYNOD_.
   REVOCATION_LIST: /tls/revoked.crl

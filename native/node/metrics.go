@@ -27,7 +27,7 @@ var (
 	quotaUsedMetric = status.Describe("quota_used_bytes",
 		"The size of the store that counts toward the quota, in bytes. It includes keys, values and their overhead.")
 	oldQuotaAccountingMetric = status.Describe("quota_old_accounting",
-		"The value is 1 while the quota ignores overhead, because a store filled by an earlier release would otherwise exceed it.")
+		"The value is 1 while the quota ignores overhead, because the store's existing data would otherwise exceed it. Compact the store or raise the quota to end that.")
 	storeLeasesMetric = status.Describe("store_leases",
 		"The number of leases that have not expired or been revoked.")
 	alarmsMetric = status.Describe("alarms",

@@ -14,7 +14,8 @@
 //
 // Each measurement runs on a new cluster of each program, and only links and some of the faults
 // are repeated. It needs Linux. The faults also need root or user namespaces, and the programs
-// that `.ci/setup faults` installs.
+// that `.ci/setup faults` installs. They cannot reach the machine's network, and their processes,
+// rules and mounts vanish even if the program is killed. Only the data directories then remain.
 //
 // etcd 3.7.0 sends each batch of Raft messages in reverse order, so its followers reject most of
 // the log that they are sent. Version 3.7.5 keeps the order. Use -etcd to measure another version.

@@ -11,7 +11,8 @@
 // previous process. Sampling never omits an election, a membership change, a start or stop, a lost
 // or restored peer connection, a snapshot from a peer, or the beginning or end of a health condition.
 // A node writes its recording every 0.25 s, or within 0.5 s if it has no peers, and at once after an
-// election. In a sample, each command appears with its events on all nodes.
+// election. In a sample, each command appears with its events on all nodes, and no peer is hidden
+// for more than three heartbeat intervals.
 //
 // Ten seconds after the last command or fault, a node writes only one mark a minute. When something
 // happens, it first writes the last few seconds from memory. Package events lists the notes with

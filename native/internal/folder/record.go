@@ -1,9 +1,9 @@
 // Package folder stores the record by which a node bootstraps only once.
 //
-// The record is the file state/node-NUMBER.json, which releases up to 0.6 ignore. It has a
-// subdirectory to itself, so that the keys and the settings can stay read-only. Its existence alone
-// says that the node has belonged to a cluster. Its contents only help the node to find that
-// cluster again, so a record that is damaged or has an unknown version still counts.
+// The record is the file state/node-NUMBER.json. It has a subdirectory to itself, so that the keys
+// and the settings can stay read-only. Its existence alone says that the node has belonged to a
+// cluster. Its contents only help the node to find that cluster again, so a record that is damaged
+// or has an unknown version still counts.
 package folder
 
 import (

@@ -149,7 +149,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.StringSliceVar(&f.clientListenAddrs, "client-listen", []string{"127.0.0.1:2379"},
 		"serve clients, health checks and metrics at `HOST:PORT`, or at a comma-separated list of addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and unixs:PATH always do")
 	flags.StringVar(&f.peerListenAddr, "peer-listen", "127.0.0.1:2380",
-		"listen for other nodes at `HOST:PORT`; without this flag, a single node without --peers or peer certificates listens only once you add another, and a node that has peers also listens at its address in --peers, if TLS or --insecure allows that and no release up to 0.5 has used its directory")
+		"listen for other nodes at `HOST:PORT`; without this flag, a single node without --peers or peer certificates listens only once you add another, and a node that has peers also listens at its address in --peers, if TLS or --insecure allows that")
 	flags.StringVar(&f.httpListenAddr, "http-listen", "127.0.0.1:2381",
 		"serve the web page, health checks, metrics and /trace at `HOST:PORT`")
 	flags.StringSliceVar(&f.metricsURLs, "listen-metrics-urls", nil,

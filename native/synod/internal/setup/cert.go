@@ -341,7 +341,7 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 }
 
 const unknownHistoryWarning = `Warning: %s has no record of earlier certificates for the key of %s.
-Synod 0.5 kept none, so it is unknown whether older copies exist. Nodes refuse the key itself,
+It is therefore unknown whether older copies exist. Nodes refuse the key itself,
 but other programs accept such a copy until it expires, unless you revoke that file too.
 `
 
