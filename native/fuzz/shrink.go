@@ -76,6 +76,10 @@ func (s *shrinker) tryPlan(p *Plan) bool {
 	if !o.Failure.Alike(s.originalFailure) {
 		return false
 	}
+	// A scenario that expects its failure is worth more than a shorter one that cannot.
+	if s.failure.Claim != "" && o.Failure.Claim == "" && o.Failure.Name == s.failure.Name {
+		return false
+	}
 	s.smallestPlan = p
 	s.failure = o.Failure
 	return true
