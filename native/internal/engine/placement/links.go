@@ -130,9 +130,15 @@ func (p *Policy) knowsLinksOf(id paxos.NodeID) bool {
 
 // reachedBy returns the nodes to which a node has a good link, by its own latest account.
 func (p *Policy) reachedBy(v *View, id paxos.NodeID) paxos.NodeSet {
-	if id == p.node {
-		return v.Reaches &^ v.Stalls
+	reaches, stalls := v.Reaches, v.Stalls
+	if id != p.node {
+		report := &p.peers[id].fitness
+		reaches, stalls = report.Reaches, report.Stalls
 	}
-	report := &p.peers[id].fitness
-	return report.Reaches &^ report.Stalls
+	// Each new leader starts the wait for a replacement again. If all links lose packets, stalls
+	// would keep moving the leader, and the cluster would stay short of a voter.
+	if p.awaitsReplacement() {
+		return reaches
+	}
+	return reaches &^ stalls
 }

@@ -24,6 +24,7 @@ type mesh struct {
 	common   View // the part that all views share
 
 	reaches   map[paxos.NodeID]paxos.NodeSet
+	stalls    map[paxos.NodeID]paxos.NodeSet
 	unhealthy paxos.NodeSet
 	silent    paxos.NodeSet // their reports do not arrive
 
@@ -70,6 +71,7 @@ func (m *mesh) viewOf(id paxos.NodeID) *View {
 	v.Heard = v.Heard.Without(id)
 	v.Candidates = v.Heard
 	v.Reaches = m.reaches[id]
+	v.Stalls = m.stalls[id]
 	for other := range m.policies {
 		v.RoundTrips[other] = paxos.Time(time.Second)
 		if v.Reaches.Has(other) {
@@ -365,4 +367,32 @@ func TestOtherLeaderChangesCauseNoPause(t *testing.T) {
 	m.slowNode(1)
 	_, took := m.run(time.Minute)
 	require.Equal(t, 5*time.Second, took)
+}
+
+func TestStallsMoveNoLeaderWhileANewDiskWaitsForItsVote(t *testing.T) {
+	newCluster := func(autoReplace time.Duration) *mesh {
+		m := newMesh(5, time.Second)
+		m.stalls = map[paxos.NodeID]paxos.NodeSet{1: m.reaches[1]}
+		for id := range m.policies {
+			m.policies[id] = New(id, 0, time.Second, autoReplace)
+			m.policies[id].ObserveDisks(m.viewOf(id), Disks{Voters: m.common.Voters, New: setOf(5)})
+		}
+		return m
+	}
+
+	m := newCluster(time.Hour)
+	next, _ := m.run(time.Minute)
+	require.Equal(t, paxos.NoNode, next)
+
+	m.policies[1].ObserveDisks(m.viewOf(1), Disks{Voters: m.common.Voters})
+	next, _ = m.run(time.Minute)
+	require.NotEqual(t, paxos.NoNode, next, "after the replacement")
+
+	next, _ = newCluster(0).run(time.Minute)
+	require.NotEqual(t, paxos.NoNode, next, "without automatic replacement")
+
+	m = newCluster(time.Hour)
+	m.slowNode(1)
+	next, _ = m.run(time.Minute)
+	require.NotEqual(t, paxos.NoNode, next, "with links that are slow throughout")
 }

@@ -47,7 +47,8 @@
 // "replacing a lost disk automatically". Every other voter must confirm that the old disk is
 // absent. The new disk must have been healthy and current for ten election timeouts, and no other
 // membership change may be pending. Pings that only stall are no obstacle, because a voter with
-// such links is better than none. The wait starts again in these cases:
+// such links is better than none, and they move no leader meanwhile. The wait starts again in these
+// cases:
 //
 //   - The old disk tries to connect, or a voter's connection to the node is rejected, as it is for
 //     an expired certificate.

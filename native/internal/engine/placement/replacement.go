@@ -112,6 +112,11 @@ func (p *Policy) isReadyToVote(v *View, id paxos.NodeID) bool {
 		v.Reaches.With(p.node)&^p.peers[id].fitness.Reaches == 0
 }
 
+// awaitsReplacement reports whether a new disk is waiting to get a vote automatically.
+func (p *Policy) awaitsReplacement() bool {
+	return p.requiredAbsence > 0 && p.disks.New&p.disks.Voters != 0
+}
+
 // replacementDueAt returns when a node's new disk gets the vote, if nothing happens until then.
 func (p *Policy) replacementDueAt(id paxos.NodeID) paxos.Time {
 	return max(p.absentSince[id]+p.requiredAbsence, p.readySince[id]+p.probationPeriod)
