@@ -9,6 +9,7 @@
 //
 //   - A field with the tag `synod:"cache"`, at any depth.
 //   - Functions, channels, locks, timers, loggers, files and contexts.
+//   - The caches in a generated Protocol Buffers message.
 //   - The difference between nil and empty, the order of a map, and whether equal values share
 //     their memory.
 //   - The zone and the monotonic reading of a time.

@@ -18,6 +18,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/wasm/durable/fields"
 )
@@ -105,6 +107,14 @@ func TestRawMessageIsComparedAsJSON(t *testing.T) {
 	for a, b := range map[string]string{`{"a":1}`: `{"a":2}`, `"a b"`: `"ab"`, `{}`: ``, `{a`: `{b`} {
 		assert.True(t, differ(t, json.RawMessage(a), json.RawMessage(b)), a)
 	}
+}
+
+func TestProtobufMessageIsComparedByItsData(t *testing.T) {
+	encoded := wrapperspb.String("a")
+	_, err := proto.Marshal(encoded)
+	require.NoError(t, err)
+	assert.False(t, differ(t, encoded, wrapperspb.String("a")))
+	assert.True(t, differ(t, encoded, wrapperspb.String("b")))
 }
 
 // stamped gets Equal and MarshalText from its time, and they do not cover the count.

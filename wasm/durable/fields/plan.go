@@ -47,11 +47,18 @@ func newPlan(t reflect.Type) *plan {
 		return p
 	}
 	for i := range t.NumField() {
-		if f := t.Field(i); !IsCache(f) && f.Name != "_" {
+		if f := t.Field(i); !IsCache(f) && f.Name != "_" && !isProtobufCache(t, f) {
 			p.fields = append(p.fields, f)
 		}
 	}
 	return p
+}
+
+// isProtobufCache reports whether f is a field that package proto fills in when it first handles a
+// message of type t. Such a type is generated, so its user cannot tag the field.
+func isProtobufCache(t reflect.Type, f reflect.StructField) bool {
+	isMessage := t.Field(0).Type.PkgPath() == "google.golang.org/protobuf/internal/impl"
+	return isMessage && (f.Name == "state" || f.Name == "sizeCache")
 }
 
 func holdsNoState(t reflect.Type) bool {
