@@ -374,6 +374,11 @@ scenario("a field that Snapshot omits is reported, and kept", load("counting"), 
   await saveOneCommand(rig);
 });
 
+scenario("a field that Snapshot itself sets is not reported", load("measuring"), async (rig) => {
+  await saveOneCommand(rig);
+  await expectJournal(rig, "1/0/old;");
+});
+
 scenario("a lossy Restore is reported in Go's terms", load("misreading"), async (rig) => {
   await propose(rig, "old");
   assert.match(await rig.problems(), /cannot be saved: the snapshot is different after Restore/);

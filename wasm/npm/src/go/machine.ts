@@ -139,7 +139,13 @@ class Machine implements Guest {
     } catch (error) {
       throw this.halt("reading the machine's fields failed", error);
     }
-    const names = new TextDecoder().decode(spare.call("Omitted", version, summary));
+    const compare = () => new TextDecoder().decode(spare.call("Omitted", version, summary));
+    let names = compare();
+    // Snapshot may set a field, such as an encoder's cache, and so far only this machine has run it.
+    if (names && spare.testsOnly) {
+      spare.call("Snapshot", version);
+      names = compare();
+    }
     return names.split("\n").slice(0, -1);
   }
 

@@ -33,6 +33,8 @@ type journal struct {
 	// Only the variant "counting" changes this field, and no snapshot has it.
 	commands int
 	queries  int `synod:"cache"`
+	// Snapshot sets this field, as an encoder may, so it is equal only once both machines have saved.
+	savedSize int
 }
 
 func (j *journal) Apply(slot uint64, command []byte) []byte {
@@ -82,6 +84,9 @@ func (j *journal) query(query []byte) []byte {
 }
 
 func (j *journal) Snapshot() io.WriterTo {
+	if variant == "measuring" {
+		j.savedSize = len(j.text)
+	}
 	if variant == "crashing" && bytes.Contains(j.text, []byte("unsavable")) {
 		j.text = nil
 		panic("out of paper")
