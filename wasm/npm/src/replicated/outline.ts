@@ -13,6 +13,8 @@ const MAX_PATHS = 1000;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** A number with more characters may not fit in a double. */
 const EXACT_CHARACTERS = 15;
+/** It must match every such number, or the form of one would depend on the rest of the text. */
+const MAY_HAVE_LONG_NUMBER = /[\d.eE+-]{16}/;
 
 /** How a class changes a snapshot merely by restoring and saving it. */
 export type Change = "none" | "extended" | "lost";
@@ -28,7 +30,7 @@ export function parseExactly(text: string): unknown[] | undefined {
   if (!/^\s*[[{]/.test(text)) return undefined;
   const quoteLong = (token: string) =>
     token.length > EXACT_CHARACTERS && !token.startsWith('"') ? `"${token}"` : token;
-  const exact = /\d{16}/.test(text) ? text.replace(JSON_TOKEN, quoteLong) : text;
+  const exact = MAY_HAVE_LONG_NUMBER.test(text) ? text.replace(JSON_TOKEN, quoteLong) : text;
   try {
     return JSON.parse(`[${exact.trim().replace(/([\]}])\n(?=[[{])/g, "$1,")}]`);
   } catch {

@@ -131,6 +131,9 @@ void test("a Go machine's result is compared as JSON, if it is JSON", () => {
   assert.ok(same('{ "a": "<" }', '{"a":"\\u003c"}'));
   assert.ok(same(' "<"', '"\\u003c"'));
   assert.ok(same("12\n", "12"));
+  assert.ok(
+    same('{"Mean":33.333333333333336}', '{"Mean":33.333333333333336,"ID":1800000000000000}'),
+  );
   assert.ok(!same('{"Buyer":"a"}', '{"Buyer":"b","Note":""}'));
   assert.ok(!same('{"ID":9007199254740992}', '{"ID":9007199254740993}'));
   assert.ok(!same("{sold", "{free"));
