@@ -146,6 +146,7 @@ func addSecretsAndJavaScript(term terminal) {
 	term.write("lib/reads.js", `// Do not use env.MENTIONED.
 		/*! Nor env.MENTIONED. */
 		export const MENTIONED = { MENTIONED: "env.MENTIONED" }.MENTIONED;
+		export const env = {}; // The parameter below shadows this name.
 		export const brackets = (env) => env["IN_BRACKETS"];
 		export default { fetch: (request, { IN_PARAMETER }) => IN_PARAMETER };`)
 	term.write("handler/reads.go", `package main

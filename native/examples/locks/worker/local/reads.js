@@ -8,13 +8,16 @@ import { load } from "./packages.js";
 const GO_TOKEN =
   /\b(\w+)\.Get(?:env|Binding)\(\s*["`](\w+)["`]|\/\/.*|\/\*[\s\S]*?\*\/|`[^`]*`|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g;
 
-/** These match minified JavaScript, in which each property's name begins with $property$. */
+/**
+ * These match minified JavaScript, in which each property's name begins with $property$. If one
+ * variable env shadows another, esbuild has also added a number to its name.
+ */
 const PROPERTY = /\$property\$(\w+)/g;
 const JAVASCRIPT_READS = [
   // env.NAME, env?.NAME and env["NAME"]
-  /\benv(?:\??\.|(?:\?\.)?\[["'])(\$property\$\w+)/g,
+  /\benv\d*(?:\??\.|(?:\?\.)?\[["'])(\$property\$\w+)/g,
   // const { NAME } = env
-  /\{([^{}]*)\}=(?:[\w$]+\.)*env\b(?![.?[])/g,
+  /\{([^{}]*)\}=(?:[\w$]+\.)*env\d*\b(?![.?[])/g,
   // fetch(request, { NAME }), and the other handlers
   /\$property\$(?:fetch|scheduled|queue)(?::(?:async)? ?(?:function)?)?\(\w+,\{([^{}]*)\}(?:,\w+)?\)(?:\{|=>)/g,
 ];
