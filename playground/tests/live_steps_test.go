@@ -95,3 +95,31 @@ func TestRealClusterIsShownAndControlledInFirefox(t *testing.T) {
 	f.click(element(".server.follower"))
 	f.wait(element(".server.stopped") + " && " + element("[data-name=node_down]"))
 }
+
+func TestResultOfAStepIsNotPresentedAsThatOfALaterOutage(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openLocalCluster(t, desktop)
+	p.awaitText(".vitals", "1 more failure")
+	p.do(element(".proceed .filled") + ".focus()")
+	p.finishStep("Kill the leader")
+	colour := "getComputedStyle(" + element(".measured") + ").color"
+	chooseFirstStep := func() {
+		p.clickOn(element(".steps"))
+		p.clickOn(menuEntry("1. Kill the leader ✓"))
+		p.awaitText("#incident-title", "What happened in this step")
+	}
+	// A busy machine can cause an incident of its own.
+	chooseFirstStep()
+	green := eval[string](p.tab, colour)
+
+	p.kill(otherNodes(p.leaderName())[0])
+	p.awaitText("#incident-title", "What is happening")
+	require.NotEqual(t, green, eval[string](p.tab, colour))
+	require.Contains(t, p.text(".instruction"), "This result is from the earlier step")
+	require.Empty(t, p.accessibilityViolations())
+
+	chooseFirstStep()
+	require.Equal(t, green, eval[string](p.tab, colour))
+	require.NotContains(t, p.text(".instruction"), "earlier step")
+}

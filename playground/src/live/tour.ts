@@ -15,6 +15,7 @@ import {
 } from "./actions";
 import { chart } from "./chart";
 import type { ClusterApp } from "./cluster";
+import { incidentToShow } from "./incident-view";
 import { type Loss, lossOfMajority, type StepReport, type StepResult } from "./report";
 import { activity, outcome, type Step, steps } from "./steps";
 import { formatCount, formatDuration, prose } from "./text";
@@ -50,7 +51,11 @@ export function tourView(app: ClusterApp): TemplateResult | typeof nothing {
   const failure = report?.error && `The step ended without a result: ${report.error}.`;
   const result = report?.result && outcome(step, report.confirmed, report.result);
   const text = running ? activity(step, running) : result || failure || step.setting;
-  const tone = failure || report?.result?.missing ? "failed" : "";
+  // Beside the timeline of a later outage, a green result would read as the verdict on that outage.
+  const isOutdated = result && incidentToShow(cluster) !== (report.incident ?? 0);
+  const tone = failure || report?.result?.missing ? "failed" : isOutdated ? "outdated" : "";
+  const remark = html`<p class="remark">This result is from the earlier step. The timeline shows a
+    later incident.</p>`;
   return html`<section class="instruction" data-phase=${report?.phase ?? nothing}>
       <button class="steps" aria-haspopup="menu" title="Go to another step"
         @click=${(event: Event) => openSteps(app, event.currentTarget as HTMLElement)}>
@@ -59,6 +64,7 @@ export function tourView(app: ClusterApp): TemplateResult | typeof nothing {
         ${icon("down")}
       </button>
       <h2 .textContent=${step.title}></h2>
+      ${isOutdated ? remark : nothing}
       <p class="${result ? "measured" : "task"} ${tone}" role="status" .textContent=${text}></p>
       ${report && !failure ? chart(step, report) : nothing}
       ${report?.result ? explanation(step, report, report.result) : nothing}
