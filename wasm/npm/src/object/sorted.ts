@@ -12,8 +12,11 @@ function rank(unit: number): number {
 }
 
 export function precedes(a: string, b: string): boolean {
-  for (let i = 0; i < a.length && i < b.length; i++)
-    if (a[i] !== b[i]) return rank(a.charCodeAt(i)) < rank(b.charCodeAt(i));
+  for (let i = 0; i < a.length && i < b.length; i++) {
+    const ours = a.charCodeAt(i);
+    const theirs = b.charCodeAt(i);
+    if (ours !== theirs) return rank(ours) < rank(theirs);
+  }
   return a.length < b.length;
 }
 
@@ -68,6 +71,11 @@ export class SortedMap<T> {
   /** Returns the place at which a key is, or would be inserted. */
   private locate(key: string): [number: number, run: string[], index: number] {
     const { runs } = this;
+    const lastRun = runs.at(-1)!;
+    // A snapshot's keys are restored in order, so none of them needs a search.
+    if (lastRun.length && precedes(lastRun.at(-1)!, key))
+      return [runs.length - 1, lastRun, lastRun.length];
+
     const number = search(runs.length - 1, (i) => precedes(runs[i]!.at(-1)!, key));
     const run = runs[number]!;
     return [number, run, search(run.length, (i) => precedes(run[i]!, key))];

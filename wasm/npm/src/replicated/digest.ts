@@ -31,30 +31,43 @@ function hasMethods(value: object): boolean {
   return Reflect.ownKeys(prototype).some((key) => key !== "constructor") || hasMethods(prototype);
 }
 
+/**
+ * The two halves of a hash. They are in a typed array, because workerd allocates memory for each
+ * number of more than 31 bits that is assigned to a closure's variable.
+ */
+type Halves = Int32Array;
+const HIGH = 0;
+const LOW = 1;
+
+function mix(hash: Halves, n: number): void {
+  let low = Math.imul(hash[LOW]! ^ n, 0x9e3779b1);
+  low ^= low >>> 15;
+  let high = Math.imul(hash[HIGH]! + low, 0x85ebca6b);
+  high ^= high >>> 13;
+  hash[LOW] = low;
+  hash[HIGH] = high;
+}
+
+function mixText(hash: Halves, text: string): void {
+  mix(hash, text.length);
+  for (let i = 0; i < text.length; i++) mix(hash, text.charCodeAt(i));
+}
+
+function mixValue(hash: Halves, value: unknown): void {
+  const { label, children, steps } = split(value);
+  mixText(hash, label);
+  mix(hash, children.length);
+  for (let i = 0; i < children.length; i++) {
+    mixText(hash, String(steps?.[i] ?? i));
+    mixValue(hash, children[i]);
+  }
+}
+
 /** Returns a 64-bit hash in hexadecimal. It detects accidents, and is not cryptographic. */
 export function digest(root: unknown): string {
-  let [high, low] = [1, 2];
-  const mix = (n: number) => {
-    low = Math.imul(low ^ n, 0x9e3779b1);
-    low ^= low >>> 15;
-    high = Math.imul(high + low, 0x85ebca6b);
-    high ^= high >>> 13;
-  };
-  const add = (text: string) => {
-    mix(text.length);
-    for (let i = 0; i < text.length; i++) mix(text.charCodeAt(i));
-  };
-  const visit = (value: unknown) => {
-    const { label, children, steps } = split(value);
-    add(label);
-    mix(children.length);
-    for (const [i, child] of children.entries()) {
-      add(String(steps?.[i] ?? i));
-      visit(child);
-    }
-  };
-  visit(root);
-  return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
+  const hash = Int32Array.of(1, 2);
+  mixValue(hash, root);
+  return [...hash].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
 }
 
 /** Returns the path of the first difference between two values, or undefined if there is none. */

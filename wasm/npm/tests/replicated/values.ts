@@ -53,6 +53,16 @@ void test("random values survive encoding, and a damaged backup is refused", () 
   }
 });
 
+void test("a digest is the one that earlier packages store and send", () => {
+  const value = {
+    text: "é😀",
+    list: [1.5, null, 2n],
+    map: new Map([["a", new Date(0)]]),
+    bytes: Uint8Array.of(1, 2),
+  };
+  assert.equal(digest(value), "f245817913533d98");
+});
+
 void test("an object that is referenced twice is decoded as one object", () => {
   const seat = { owner: "alice" };
   const [byName, list] = decode(encode([new Map([["A1", seat]]), [seat]], "state")) as [
