@@ -115,9 +115,8 @@ func uncoveredInEditor(part string) string {
 func (p *tab) retypeLine(v viewport, old, replacement string) {
 	p.t.Helper()
 	line := editorPart(".cm-line", old)
-	p.wait(line)
-	p.do(scrolledTo(line, "center"))
-	p.touch(v, p.middleOf(line))
+	// The remarks about an earlier edit can still appear or disappear, which moves the line.
+	p.touchMiddle(v, "("+uncoveredInEditor(scrolledTo(line, "center"))+" ? "+line+" : null)")
 	p.wait(editorPart(".cm-activeLine", old))
 	p.typeText(kb.End + strings.Repeat(kb.Backspace, eval[int](p, line+".textContent.length")))
 	p.insertText(replacement)
@@ -142,6 +141,20 @@ func TestEditorShowsTheExpectationsThatAnEditBreaks(t *testing.T) {
 	p.awaitText(".faults", "Not met in control paxos")
 }
 
+func TestEditorKeepsItsSizeWhenTheReferenceArrives(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, lowLaptop, "#B-53&view=text")
+	p.do(`window.heights = new Set();
+		new MutationObserver(() => {
+			const editor = document.querySelector(".editor");
+			if (editor) heights.add(editor.offsetHeight);
+		}).observe(document.querySelector("#side"), {childList: true, subtree: true})`)
+	p.click(".textbar", "Edit")
+	p.wait(element(".reference details"))
+	require.Len(t, eval[[]int](p, "[...heights]"), 1)
+}
+
 func TestMistypedLineStaysInSightWithItsError(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
@@ -156,7 +169,7 @@ func TestMistypedLineStaysInSightWithItsError(t *testing.T) {
 
 		p.typeText(strings.Repeat(kb.ArrowUp, 3))
 		p.wait("!" + editorPart(".cm-activeLine", "untl"))
-		p.touch(v, p.middleOf(element(".faults button")))
+		p.touchMiddle(v, element(".faults button"))
 		p.wait(editorPart(".cm-activeLine", "untl"))
 	}
 }

@@ -10,9 +10,9 @@ import type { EditorApp } from "./scenario-panel";
 
 type Node = Describe["nodes"][number];
 
-export function reference(app: EditorApp): TemplateResult | typeof nothing {
+/** It takes its space before its text has arrived, so that the editor does not shrink later. */
+export function reference(app: EditorApp): TemplateResult {
   const { chapters, exampleIndex, searchText } = app.editor;
-  if (!chapters.length) return nothing;
   const wanted = searchText.toLowerCase().split(/\s+/).filter(Boolean);
   const all = chapters.flatMap((c) => c.examples);
   const found = all.filter((x) =>
