@@ -29,6 +29,11 @@ export function errorBoard(app: App): TemplateResult {
   const { errors, text } = app.run.state;
   const { tab } = app.store.state;
   const lines = text.split("\n");
+  const showScenario = (): void => {
+    app.show("text");
+    // This button disappears, and the focus would otherwise go back to the last error's link.
+    document.getElementById("tab-text")?.focus();
+  };
   return html`<section class="board mistakes" role="alert">
     <h2>${errors.length === 1 ? "1 error" : `${errors.length} errors`}</h2>
     <ol>
@@ -44,7 +49,7 @@ export function errorBoard(app: App): TemplateResult {
       tab === "text"
         ? nothing
         : html`<div class="actions">
-            <button class="act" @click=${() => app.show("text")}>Show the scenario</button>
+            <button class="act" @click=${showScenario}>Show the scenario</button>
           </div>`
     }
   </section>`;
