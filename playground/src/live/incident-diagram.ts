@@ -1,7 +1,7 @@
 // Opens the diagram of the incident that the overview shows. The live history would bury its few
 // messages under thousands of writes, and lacks them if the page was opened later.
 
-import { NO_NODE } from "../engine/core.gen";
+import { Kind, NO_NODE } from "../engine/core.gen";
 import type { Trace } from "../model/trace";
 import { accountOf } from "../model/trace-account";
 import type { ClusterApp } from "./cluster";
@@ -33,7 +33,9 @@ export function openIncidentDiagram(app: ClusterApp): boolean {
 /** Returns the position after the nodes' events that have the same time as a line of the account. */
 function endOfMoment(trace: Trace, line: number): number {
   let position = line + 1;
-  for (let i = position; i < trace.count && trace.at(i) === trace.at(line); i++)
-    if (trace.node(i) !== NO_NODE) position = i + 1;
+  for (let i = position; i < trace.count && trace.at(i) === trace.at(line); i++) {
+    // A stage is about the messages that a node sends, even if the last one goes to a stopped node.
+    if (trace.node(i) !== NO_NODE && trace.kind(i) !== Kind.Lose) position = i + 1;
+  }
   return position;
 }
