@@ -45,7 +45,7 @@ func TestKilledLeadersElectionIsOneClickAwayAndCanBeSent(t *testing.T) {
 	p.wait(element(".replay-stages li:not(:first-child) [aria-current]"))
 	title := p.text("#election-title")
 	require.Regexp(t, `^Node `+victim+` stops, and node \d becomes the leader$`, title)
-	p.clickOn(stageButton("Promises"))
+	p.tab.tap(lowWindow, stageButton("Promises"))
 	p.awaitMessage("promise")
 	p.wait(element(".replay .server.leader") + " && " + element(".replay .server.stopped"))
 	require.Empty(t, p.accessibilityViolations())
@@ -71,6 +71,20 @@ func TestKilledLeadersElectionIsOneClickAwayAndCanBeSent(t *testing.T) {
 	require.NoError(t, chromedp.Do(p.ctx, chromedp.EmulateViewport(phone.width, phone.height)))
 	p.do("scrollTo(0, 0)")
 	p.wait(fullyVisible(".replay-caption") + " && " + fullyVisible(".replay-controls"))
+}
+
+func TestListOfStagesFollowsTheReplay(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openWholeCluster(t)
+	p.kill(p.leaderName())
+	p.clickOn(element(".watch"))
+	// This window is too low even for the five stages of a simple election.
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.EmulateViewport(900, 530)))
+	p.awaitText(".replay-toggle", "Play again")
+	p.wait(fullyVisible(".replay-stages li:last-child"))
+	require.Positive(t, eval[float64](p.tab, element(".replay-stages")+".scrollTop"))
+	require.Zero(t, eval[float64](p.tab, "scrollY + "+element(".election")+".scrollTop"))
 }
 
 func TestKillsByHandShowTheirTimelineAndEachElection(t *testing.T) {

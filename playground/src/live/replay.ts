@@ -78,7 +78,20 @@ export class Replay {
     cancelAnimationFrame(this.nextFrame);
     this.lastFrame = undefined;
     this.draw();
+    this.revealStage();
     this.nextFrame = requestAnimationFrame((now) => this.tick(now));
+  }
+
+  /** Scrolls the list to the current stage, as far as that does not move the picture. */
+  private revealStage(): void {
+    const current = this.contents.querySelector("[aria-current]")!;
+    let list: HTMLElement | null = this.contents;
+    while (list && !list.contains(this.screen)) {
+      const stage = current.getBoundingClientRect();
+      const visible = list.getBoundingClientRect();
+      list.scrollTop += clamp(0, stage.bottom - visible.bottom, stage.top - visible.top);
+      list = list.parentElement;
+    }
   }
 
   private tick(now: number): void {
