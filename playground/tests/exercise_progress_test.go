@@ -132,7 +132,8 @@ func TestListsTickASolvedExerciseAndReopenItsAnswer(t *testing.T) {
 	p.clickOn(element(".library-button"))
 	p.wait(`document.activeElement.matches(".find input")`)
 	p.typeText("exercises")
-	p.awaitText(".found", "A majority is enough")
+	p.do("") // until the next frame, the list may show the results for a part of the word
+	p.awaitText(".found .entry", "A majority is enough")
 	p.clickOn(element(".found .entry"))
 	p.awaitText("h1", "A majority is enough")
 	p.awaitChange()
@@ -175,11 +176,7 @@ func TestWipedProposerIsOfferedOnlyIfItCanPropose(t *testing.T) {
 func TestDoubleClickOnAProposalStartsOneBallot(t *testing.T) {
 	t.Parallel()
 	p := openShared(t, desktop, linkOf(t, []byte(twoValuesTask)))
-	place := p.middleOf(namedButton("P1 proposes tea"))
-	for count := range 2 {
-		require.NoError(t, chromedp.Do(p.ctx,
-			chromedp.MouseClickXY(place[0], place[1], chromedp.ClickCount(count+1))))
-		p.awaitChange()
-	}
+	p.awaitChange()
+	p.doubleClick(namedButton("P1 proposes tea"))
 	require.Equal(t, 1, eval[int](p, `document.querySelectorAll(".delivery").length`))
 }

@@ -22,8 +22,9 @@ func (p *tab) clickAgain(place []float64) {
 // doubleClick clicks an element twice. The page has finished with the first click before the second.
 func (p *tab) doubleClick(element string) {
 	p.t.Helper()
+	p.wait(element)
 	place := p.middleOf(element)
-	p.touch(desktop, place)
+	p.touchMiddle(desktop, element)
 	p.awaitChange()
 	p.clickAgain(place)
 	p.awaitChange()
