@@ -46,7 +46,7 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 		r.runCommand("backup", "synod member add 3")
 	}
 
-	// Deploy the previous release with the example in its settings file.
+	// Deploy the previous release without a folder, so that all its settings are variables.
 	r.runCommand("deploy", "synod init --cluster")
 	for n := 1; n <= 3; n++ {
 		r.runInNamespaces(n, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(n)))
@@ -54,9 +54,12 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 			fmt.Sprintf("mkdir /etc/synod; cp admin/{ca.crt,node-%d.*} /etc/synod", n))
 		r.move(operatorHost, n, "/etc/synod")
 	}
-	onAll(`dpkg -i 0.0.1.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
-		s/NODE=1/NODE=$N/; s/node-1/node-$N/
-		s/LISTEN=10.0.0.1/LISTEN=10.0.0.$N/' /etc/default/synod`)
+	onAll(`dpkg -i 0.0.1.deb; chown synod /etc/synod/node-$N.key
+		printf 'SYNOD_%s\n' NODE=$N CLUSTER=demo \
+			PEERS=1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380 \
+			PEER_LISTEN=10.0.0.$N:2380 CLIENT_LISTEN=10.0.0.$N:2379 HTTP_LISTEN=10.0.0.$N:2381 \
+			TRUSTED_CA_FILE=/etc/synod/ca.crt \
+			CERT_FILE=/etc/synod/node-$N.crt KEY_FILE=/etc/synod/node-$N.key >>/etc/default/synod`)
 	onAll(r.find("install", "systemctl enable"))
 	r.inShell("until synod put greeting old; do sleep 0.1; done")
 
