@@ -86,7 +86,8 @@ func TestWorkerProjectWorksWithoutTheCloneAndIsUpgraded(t *testing.T) {
 	project.run(wrangler + "npm ci --silent && npx wrangler deploy --dry-run --outdir ../upload")
 	project.run("grep -q 'the admin routes are off' ../upload/worker.js")
 	project.run("grep -q 'by the local switch' local/outage.js")
-	require.Empty(t, project.fail("grep -rlE 'by the local switch|outage' ../upload"))
+	require.Empty(t, project.fail(
+		`grep -rlE 'by the local switch|outage\.js|obeySwitch|addSwitchRoutes' ../upload`))
 
 	t.Log("A newer clone upgrades it, and it keeps its locks.")
 	clone.replace("core/release/release.go", release.Version, "99.0.0")
