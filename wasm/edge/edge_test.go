@@ -185,7 +185,10 @@ func requireSameResponse(t *testing.T, origin string, native http.Handler, metho
 	var theirErr error
 	var asked sync.WaitGroup
 	asked.Go(func() {
-		client := &http.Client{Timeout: requestTimeout}
+		// workerd closes a connection that has been idle for 5 s, as one can be while the native
+		// handler works. Go would not repeat a POST that it had sent at that moment.
+		transport := &http.Transport{DisableKeepAlives: true}
+		client := &http.Client{Timeout: requestTimeout, Transport: transport}
 		theirs, theirErr = fetch(client, origin, method, path, kind, body)
 	})
 	ours, ourErr := fetch(&http.Client{Transport: handlerTransport{native}}, "http://native",
