@@ -96,7 +96,6 @@ export class Runner {
       () => {
         // As in a plain object, a constructor that sets the alarm cancels this run.
         if (draft.alarm !== alarm) return;
-        draft.alarm = null;
         this.invoke("alarm", [{ scheduledTime, retryCount, isRetry: retryCount > 0 }]);
       },
       false,
@@ -107,9 +106,12 @@ export class Runner {
       const error = messageOf(outcome).slice(0, MAX_ERROR_CHARACTERS);
       const delayMs = Math.min(FIRST_RETRY_MS * 2 ** retryCount, MAX_RETRY_MS);
       const retry = { at: Date.now() + delayMs, retries: retryCount + 1, setFor: scheduledTime };
-      // An alarm that the handler has set takes the place of the retry.
-      draft.alarm = { ...(draft.alarm && draft.alarm !== alarm ? draft.alarm : retry), error };
+      // As in a plain object, there is no retry if the handler has set or deleted the alarm.
+      const next = draft.alarm === alarm ? retry : draft.alarm;
+      draft.alarm = next && { ...next, error };
       console.error(`synod: the alarm of ${this.program.Class.name} has failed:`, thrown.error);
+    } else if (draft.alarm === alarm) {
+      draft.alarm = null;
     }
     return this.finish(writes, `${EXACT}null`, alarm);
   }

@@ -143,6 +143,10 @@ export function program(random: Random, release: number): string {
     const refusable = source.refusable || methods[index]!.refusable;
     return `{ method: "${name}", args: () => [${args}], refusable: ${refusable} }`;
   });
+  const migration = unattended(random, "migration");
+  const alarm = unattended(random, "alarm");
+  // If a handler deletes its alarm and throws, workerd passes off the next alarm as the retry.
+  const alarmThrows = random.chance(0.1) && !alarm.includes("deleteAlarm");
   return `{ calls: [${calls.join(",\n")}], create() {
     class Base extends DurableObject {
       #calls = this.ctx.storage.kv.get("~calls") ?? 0;
@@ -162,15 +166,15 @@ export function program(random: Random, release: number): string {
         ${PRELUDE}
         if (kv.get("~release") === ${release}) return;
         for (const [key, value] of [...kv.list({ prefix: "b" })]) kv.put("c" + key, [value]);
-        ${unattended(random, "migration")}
+        ${migration}
         kv.put("~release", ${release});
       }
       first() { return [super.first()]; }
       alarm({ retryCount, isRetry, scheduledTime }) {
         ${PRELUDE}
         log.push(this.count(), retryCount, isRetry, isRetry && Date.now() - scheduledTime > 1000);
-        ${unattended(random, "alarm")}
-        if (${random.chance(0.1)} && this.rings() === 0 && !isRetry) throw new Error("own error");
+        ${alarm}
+        if (${alarmThrows} && this.rings() === 0 && !isRetry) throw new Error("own error");
         kv.put("~rings", this.rings() + 1);
       }
       ${texts.slice(METHODS / 2).join("\n")}

@@ -53,6 +53,23 @@ scenario("an alarm that throws is retried and reported", replicate(Failing), asy
   assert.deepEqual([await client(p).total(), await rig.problems()], [1, ""]);
 });
 
+class Resigning extends Failing {
+  override alarm(info: { retryCount: number; isRetry: boolean }): void {
+    void this.ctx.storage.deleteAlarm();
+    super.alarm(info);
+  }
+}
+
+scenario(
+  "a handler that deletes the alarm is not retried",
+  replicate(Resigning),
+  async (_, p) => {
+    await client(p).wakeIn(1000);
+    await p.sleep(20_000);
+    assert.deepEqual(await client(p).keys(), ["try 0 false"]);
+  },
+);
+
 class Punctual extends Store {
   override alarm(info: { retryCount: number; isRetry: boolean; scheduledTime?: number }): void {
     this.kv.put(`due at ${info.scheduledTime}`, info.retryCount);
