@@ -56,6 +56,8 @@ func TestWrongNodeCopiesASoundBackupAndNamesASoundReader(t *testing.T) {
 	_, body = get(t, http.DefaultClient, address+"?"+backup.StaleQuery)
 	require.NotEqual(t, "70", balanceIn(body))
 
+	// Node 2 was sound until its restart, and node 1 learns otherwise only from its next report.
+	r.eventually(func() bool { return !r.groups[1].engine.SoundPeers().Has(2) })
 	err := r.groups[1].Read(t.Context(), nil)
 	require.ErrorIs(t, err, base.ErrReplayChanged)
 	require.ErrorContains(t, err, "node 3 at "+r.peers[3])
