@@ -33,7 +33,8 @@ func TestWrongNodeCopiesASoundBackupAndNamesASoundReader(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 3)
 	r.foundWallets(0)
-	r.run(wallet{fee: 5}, 1, 2)
+	// Node 2 goes first. Node 1 would otherwise take it for sound until its next report.
+	r.run(wallet{fee: 5}, 2, 1)
 	require.Equal(t, "70", r.do(1, "0"))
 	balanceIn := func(file string) string {
 		in, err := backup.NewReader(strings.NewReader(file))
@@ -56,8 +57,6 @@ func TestWrongNodeCopiesASoundBackupAndNamesASoundReader(t *testing.T) {
 	_, body = get(t, http.DefaultClient, address+"?"+backup.StaleQuery)
 	require.NotEqual(t, "70", balanceIn(body))
 
-	// Node 2 was sound until its restart, and node 1 learns otherwise only from its next report.
-	r.eventually(func() bool { return !r.groups[1].engine.SoundPeers().Has(2) })
 	err := r.groups[1].Read(t.Context(), nil)
 	require.ErrorIs(t, err, base.ErrReplayChanged)
 	require.ErrorContains(t, err, "node 3 at "+r.peers[3])
