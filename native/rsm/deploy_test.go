@@ -199,11 +199,22 @@ func TestOutvotedNodeWithoutVersionsStaysOutUntilItsCodeIsCorrected(t *testing.T
 	r.awaitServing(3)
 	r.do(1, "0")
 	r.awaitVerdict(3)
-	r.growLog(1, 20)
+
+	// If node 3 fell behind the peers' snapshots, it would get their state, which ends its verdict.
+	awaitNode3 := func(peer int) {
+		r.eventually(func() bool {
+			return r.groups[3].Status().Applied >= r.groups[peer].Status().Applied
+		})
+	}
+	for range 20 {
+		r.growLog(1, 1)
+		awaitNode3(1)
+	}
 
 	// The hashes match, and after these restarts no peer has a digest that says otherwise.
 	for node := 1; node <= 2; node++ {
 		r.awaitServing(node)
+		awaitNode3(node)
 		require.NoError(t, r.groups[node].Snapshot(t.Context()))
 		r.run(wallet{}, node)
 	}
