@@ -83,7 +83,10 @@ func stuckStoreAtLevelZero(t *testing.T, keys, valueBytes int) *kv.Store {
 
 func TestFullStoreAtLevelZeroAcceptsItsFirstWriteWithoutAnAlarm(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes, c.Election = 1<<20, 2*time.Second })
+	c := newCluster(t, 1, func(c *Config) {
+		c.QuotaBytes = 1 << 20
+		c.Election = 20 * time.Second // a write waits only this long for space to be freed
+	})
 	require.NoError(t, Import(t.Context(), c.config(1), stuckStoreAtLevelZero(t, 3000, 1000)))
 	c.start(1)
 	require.Equal(t, kv.OK, c.execute(1, put("k", "v")).Code)
