@@ -185,6 +185,7 @@ func TestCommandsSayWhyALoneRestartedNodeKeepsThemWaiting(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)
 	c.startAll()
+	c.awaitHealthy() // a node that has not been bootstrapped soon answers a request for its status
 	for n := 1; n <= clusterSize; n++ {
 		c.kill(n)
 	}
