@@ -119,7 +119,10 @@ func TestLockStopsItsCommandBeforeTheNextHolderStarts(t *testing.T) {
 	c.startAll()
 	c.awaitHealthy()
 	follower := c.leader()%clusterSize + 1
-	first := startLock(t, c.addrs[follower-1].client, 10,
+	// SIGTERM comes 1/8 of the TTL before the lock can expire, and SIGKILL 1/32. Both margins must
+	// outlast a stall of a busy machine.
+	const ttl = 40
+	first := startLock(t, c.addrs[follower-1].client, ttl,
 		`sh -c 'trap "echo asked; exit" TERM; sleep 600 & wait' & `+stubbornFamily)
 	first.line()
 	family := first.processes(3)
