@@ -164,7 +164,8 @@ func TestDroppedFileIsDecodedOrRefusedWithItsCause(t *testing.T) {
 
 	drop("saved.html", unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		`<html><meta name="fragment" content="#B-14">`)
-	p.wait(`location.hash.startsWith("#B-14")`)
+	// The page soon replaces that fragment with a full link, so only the title is a lasting sign.
+	p.awaitText("#story", "Accepting a ballot without raising the promise")
 }
 
 func TestStaticSiteHidesTheLiveClusterTab(t *testing.T) {
