@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -118,8 +120,8 @@ func TestEditorOffersOnlyValidCompletions(t *testing.T) {
 	const offered = `[...document.querySelector(".editor").shadowRoot
 		.querySelectorAll(".cm-tooltip-autocomplete .cm-completionLabel")]
 		.map((o) => o.textContent)`
-	p.do(editorJS + `.focus(); getSelection().selectAllChildren(` + editorJS + `);
-		getSelection().collapseToEnd()`)
+	// A redraw of the editor would undo a selection that a script has just made in the DOM.
+	p.typeText(kb.End, chromedp.KeyModifiers(kb.ModifierCtrl))
 	// The cursor stays where it is, also when an error appears below its line.
 	typed := func(text string) {
 		p.do(`document.execCommand("insertText", false, "` + text + `")`)
