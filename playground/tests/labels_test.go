@@ -95,8 +95,11 @@ const crowdedDetailsJS = `[...document.querySelectorAll(".beside :is(text, rect)
 
 func TestLabelsOfSixServersStayApartOnAPhone(t *testing.T) {
 	t.Parallel()
-	p := pausedPlay(t, smallPhone)
-	p.startStep("Add a sixth server")
+	// A step from the list plays until it is paused, so the server would join at a varying moment.
+	step := strings.Replace(playScenario(t, "", midWriteMs),
+		"title Five servers, one log", "title Add a sixth server", 1)
+	p := openPlay(t, smallPhone, playLink(t, step))
+	p.awaitText(".instruction h2", "Add a sixth server")
 	p.tap(suggestionJS)
 	// The condition is evaluated in every frame of the running cluster.
 	p.do("window.piles = []")
