@@ -15,7 +15,7 @@ interface Context {
     kv: { put(key: string, value: unknown): void; delete(key: string): void };
   };
 }
-type Class = new (ctx: Context, env: object) => { ctx: Context };
+type Class = new (ctx: Context, env: object) => { ctx: Context; alarm?(info: object): void };
 type Remote = Record<string, (...args: unknown[]) => Promise<unknown>>;
 
 interface Namespace {
@@ -70,8 +70,27 @@ function checkEqual(what: string, plain: unknown, wrapped: unknown): void {
   throw new Error(`${what}\n  plain:   ${excerpt(expected)}\n  wrapped: ${excerpt(actual)}`);
 }
 
+/** Whether a plain object's alarm is neither due, nor running, nor about to be retried. */
+async function isAlarmQuiet(plain: Remote): Promise<boolean> {
+  if (Number((await plain.alarmTime!()) ?? DISTANT) < DISTANT) return false;
+  // The runtime also hides an alarm that it has begun to run. This call comes after that handler.
+  return !(await plain.awaitsRetry!());
+}
+
 function register(objects: Namespace, name: string, Class: Class): void {
   class Plain extends Class {
+    #awaitsRetry = false;
+
+    override alarm(info: object): void {
+      this.#awaitsRetry = true;
+      super.alarm!(info);
+      this.#awaitsRetry = false;
+    }
+
+    awaitsRetry(): boolean {
+      return this.#awaitsRetry;
+    }
+
     alarmTime(): Promise<number | null> {
       return this.ctx.storage.getAlarm();
     }
@@ -111,10 +130,7 @@ async function compare(objects: Namespace, name: string, program: Program, repor
     checkEqual(what, await run().then(show, showRejection), actual);
     report.compared++;
 
-    await waitUntil(
-      `the plain alarm after ${what}`,
-      async () => Number((await plain.alarmTime!()) ?? DISTANT) >= DISTANT,
-    );
+    await waitUntil(`the plain alarm after ${what}`, () => isAlarmQuiet(plain));
     const rings = Number(await plain.rings!());
     if (rings > report.rings)
       await waitUntil(`the alarm after ${what}`, async () => (await wrapped.rings!()) === rings);
@@ -142,7 +158,7 @@ export function createWorker(Base: Class, Sender: Class, programs: Record<string
       this.ctx.abort();
     }
 
-    alarm(): void {}
+    override alarm(): void {}
 
     deliver(): void {
       delivered++;
