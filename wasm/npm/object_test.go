@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,6 +69,15 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 		return result
 	}
 
+	// A status has a time limit, and reports it as a problem if a busy machine misses that.
+	awaitProblems := func(count int) (problems []any) {
+		d.waitUntil(fmt.Sprint(count, " problems"), func() bool {
+			problems = invoke("/group/status", "").(map[string]any)["problems"].([]any)
+			return len(problems) == count
+		})
+		return problems
+	}
+
 	require.Len(t, invoke("/hold", `"A1"`), 36)
 	d.kill()
 	d.deploy(script)
@@ -80,13 +90,14 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 		require.Contains(t, invoke("/raw/"+method, ""), "does not implement", method)
 	}
 	require.Contains(t, invoke("/fetch", ""), "stub()")
-	invoke("/group/move", `0, "oc"`)
+	// If a move runs out of time, the same call finishes it.
+	d.waitUntil("the move", func() bool { return invoke("/group/move", `0, "oc"`) == nil })
 	require.Equal(t, "opera,A1", invoke("/describe", ""))
-	require.Empty(t, invoke("/group/status", "").(map[string]any)["problems"])
+	awaitProblems(0)
 
 	require.Contains(t, invoke("/misuse", `"late"`), "its storage after the method has returned")
 	require.Equal(t, "opera,A1", invoke("/describe", ""))
-	require.Len(t, invoke("/group/status", "").(map[string]any)["problems"], 1)
+	require.Contains(t, awaitProblems(1)[0], "ran code after a method had returned")
 
 	require.Equal(t, "changed,changed,changed,live,1012", invoke("/follow", ""))
 }

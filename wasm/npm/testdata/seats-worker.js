@@ -50,16 +50,22 @@ async function follow(env) {
   const seats = stub(env.SEATS, "live");
   const { webSocket } = await listen(env.SEATS, "live", new Request("http://a", UPGRADE));
   const events = [];
-  let onEvent;
-  const next = () => new Promise((resume) => (onEvent = resume));
+  let onEvent = () => {};
+  // A notice can overtake the answer to a call, so this counts those that have arrived already.
+  const untilEvents = async (count) => {
+    while (events.length < count) await new Promise((resume) => (onEvent = resume));
+  };
   webSocket.addEventListener("message", ({ data }) => onEvent(events.push(data)));
   webSocket.addEventListener("close", ({ code }) => onEvent(events.push(code)));
   webSocket.accept();
-  await next();
-  await Promise.all([next(), seats.hold("A1", 1000)]);
-  await Promise.all([next(), seats.describe()]);
+  await untilEvents(1);
+  await seats.hold("A1", 1000);
+  await untilEvents(2);
+  await seats.describe();
+  await untilEvents(3);
   events.push(await seats.describe());
-  await Promise.all([next(), group(env.SEATS, "live").destroy()]);
+  await group(env.SEATS, "live").destroy();
+  await untilEvents(5);
   return events.join();
 }
 
