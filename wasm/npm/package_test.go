@@ -122,8 +122,9 @@ func serveWorker(t *testing.T, dir, name string, flags ...string) (post func(bod
 	t.Cleanup(func() { _ = c.Wait() }) // killed, so its exit status is meaningless
 	var listens struct{ Port int }
 	require.NoError(t, json.NewDecoder(reports).Decode(&listens))
+	client := &http.Client{Transport: workerdTransport}
 	return func(body string) string {
-		response, err := http.Post(fmt.Sprint("http://127.0.0.1:", listens.Port), "text/plain",
+		response, err := client.Post(fmt.Sprint("http://127.0.0.1:", listens.Port), "text/plain",
 			strings.NewReader(body))
 		require.NoError(t, err)
 		defer response.Body.Close()

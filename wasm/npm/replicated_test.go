@@ -98,8 +98,13 @@ func (d *durableHost) kill() {
 	_ = d.cmd.Wait()
 }
 
+// workerdTransport gives up an idle connection well before workerd closes it after 5 s. Go would not
+// repeat a POST that it had sent at that moment.
+var workerdTransport = &http.Transport{IdleConnTimeout: 500 * time.Millisecond}
+
 func (d *durableHost) request(method, path, body string) (string, error) {
-	r, err := testenv.Fetch(context.Background(), &http.Client{Timeout: time.Minute}, method,
+	client := &http.Client{Timeout: time.Minute, Transport: workerdTransport}
+	r, err := testenv.Fetch(context.Background(), client, method,
 		fmt.Sprint("http://127.0.0.1:", d.port.Load(), path), body)
 	if err == nil && r.Status != http.StatusOK {
 		err = errors.New(r.Body)
