@@ -57,6 +57,9 @@ func TestProgramsOfThePreviousManualCompileAndRun(t *testing.T) {
 			if strings.Contains(guide, "\n$ go mod tidy") {
 				guide = pinEtcdClient(t, guide, requiredVersion(t, "go.mod", etcdClientModule))
 			}
+			if strings.Contains(guide, "\n$ ./synod status") {
+				guide = awaitHealthBeforeStatus(t, guide)
+			}
 			runGuideWithClone(t, root, withoutOutputOfSynod(guide))
 		})
 	}

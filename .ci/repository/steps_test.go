@@ -33,9 +33,15 @@ func TestLockServiceSurvivesCrashesAndDiskReplacement(t *testing.T) {
 	guide := pageSection(t, examplesPage, "A lock service")
 	guide = insertBefore(t, guide, "rm -r data1",
 		"until ls data2/snap-* data3/snap-* >&2; do sleep 1; done")
-	guide = insertBefore(t, guide, "./synod status",
+	runGuide(t, awaitHealthBeforeStatus(t, guide))
+}
+
+// awaitHealthBeforeStatus delays a guide's `synod status`, which fails until the other nodes have
+// heard from one that has just started.
+func awaitHealthBeforeStatus(t *testing.T, guide string) string {
+	t.Helper()
+	return insertBefore(t, guide, "./synod status",
 		"until ./synod status --endpoint 127.0.0.1:7001 | grep 'survives 1' >&2; do sleep 1; done")
-	runGuide(t, guide)
 }
 
 // insertBefore adds a wait or a check that a reader does not need, before a command of a guide.
