@@ -11,10 +11,12 @@ import (
 func firstRecordRegressionScripts() []Regression {
 	return []Regression{
 		{
-			Name:       "snapshot-before-first-record",
-			nodeCount:  3,
-			script:     stallFirstLogWrite,
-			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 },
+			Name:      "snapshot-before-first-record",
+			nodeCount: 3,
+			script:    stallFirstLogWrite,
+			// The cluster's first entries must not make a snapshot due, because its write would
+			// stall together with the log's.
+			adjustPlan: func(p *Plan) { p.SnapshotBytes = 2 * largeValueBytes },
 		},
 		{Name: "stop-after-failed-first-record", nodeCount: 3, script: stopAfterFailedFirstWrite},
 		{Name: "header-without-first-record", nodeCount: 1, script: restartWithOnlyAHeader},
