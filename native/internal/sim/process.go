@@ -76,6 +76,7 @@ type Process struct {
 	coroutines           []*coroutine // the coroutines that have not finished
 	currentCoroutine     *coroutine
 	stallDiskAfterConfig paxos.Era // see stallDisksAtReconfig; 0 if no stall is planned
+	checkedSegment       string    // see withTrailerCheck
 
 	// The time that the next job of each kind must spend.
 	pendingDiskLatency, pendingApplyLatency time.Duration
@@ -115,6 +116,7 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 		w.truth.noteDiskStall(p, m.diskStalledUntil)
 		w.truth.noteJob(p, m.diskStalledUntil-w.now)
 		delay = max(m.diskStalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
+		f = p.withTrailerCheck(f)
 	case base.MachineJob:
 		delay += max(m.applyStalledUntil-w.now, 0) + p.pendingApplyLatency
 		p.pendingApplyLatency = 0

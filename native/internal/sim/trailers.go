@@ -15,6 +15,18 @@ const (
 	trailerLSNOffset = 16
 )
 
+// withTrailerCheck returns a disk job that also checks the trailer if it has begun a segment. That
+// splits a write, and a process seldom ends right after one.
+func (p *Process) withTrailerCheck(job func()) func() {
+	return func() {
+		job()
+		if name := newestFile(p.machine.disk, isLogFile); name != p.checkedSegment && !p.dead {
+			p.checkedSegment = name
+			p.world.checkLastTrailer(p)
+		}
+	}
+}
+
 // checkLastTrailer checks that a process has left a trailer that describes every batch but the
 // last. A repair relies on that, but random damage would reveal a violation only once in
 // thousands of runs.
