@@ -266,6 +266,7 @@ func (c *troubledCluster) client(nodes int, user string) *clientv3.Client {
 		DialOptions: []grpc.DialOption{c.dialer(), grpc.WithChainUnaryInterceptor(count)}})
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = client.Close() })
+	client.ActiveConnection().Connect() // version 3.7 would wait for the first call
 	synctest.Wait()
 	return client
 }
