@@ -259,9 +259,14 @@ func slowAllLinks(s *scriptRunner) {
 
 // losePackets lets a node's links lose a fifth of their packets, which TCP repeats. Most round
 // trips stay short, and none reaches half of the default election timeout.
-func (s *scriptRunner) losePackets(id paxos.NodeID) {
-	retransmission := func() time.Duration {
-		return Pick(s.Random, 200*time.Millisecond, 0, 0, 0, 0) + s.Between(0, time.Millisecond)
+func (s *scriptRunner) losePackets(id paxos.NodeID) { s.loseOnePacketIn(5, id) }
+
+func (s *scriptRunner) loseOnePacketIn(count int, id paxos.NodeID) {
+	retransmission := func() (delay time.Duration) {
+		if s.Chance(count) {
+			delay = 200 * time.Millisecond
+		}
+		return delay + s.Between(0, time.Millisecond)
 	}
 	for other := range s.links {
 		s.links[id][other].jitter = retransmission
