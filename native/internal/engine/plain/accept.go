@@ -36,9 +36,15 @@ func readIncomingState(r io.Reader) (incomingState, error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return incomingState{}, err
 	}
+	begunAt := paxos.Slot(le.Uint64(head[:]))
+	// Without a transfer, the snapshot would have been written in an older format.
+	if begunAt == 0 {
+		return incomingState{}, errors.New("its transfer of a state has no slot")
+	}
+
 	var data bytes.Buffer // it grows with the input, so a wrong length allocates nothing
 	_, err := io.CopyN(&data, r, int64(le.Uint32(head[8:])))
-	return incomingState{paxos.Slot(le.Uint64(head[:])), data.Bytes()}, err
+	return incomingState{begunAt, data.Bytes()}, err
 }
 
 var errAcceptInterrupted = fmt.Errorf(
