@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/pbwire"
+	"github.com/synodlab/synod/native/pipeline"
 )
 
 func TestPooledResponsesEqualNewlyBuiltResponses(t *testing.T) {
@@ -47,11 +48,12 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 	if raceEnabled() {
 		return // pools then drop their contents; `make race` repeats this test without the detector
 	}
-	n, key := newReplica(t, nil), []byte("a")
-	f, _, _ := servePipeline(t, n)
+	f, client, _ := servePipeline(t, newReplica(t, nil))
+	key := []byte("a")
 	put := &pb.PutRequest{Key: key, Value: make([]byte, 2<<10)}
-	_, err := n.Do(t.Context(), kv.AppendRequest(nil, new(putFromProto(put))))
-	require.NoError(t, err)
+	// The fast path takes no call during the server's startup, so this one waits for its end.
+	require.NoError(t, callPipeline(t, client, pipeline.Put, put).Err())
+
 	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}
 	for _, c := range []struct {
 		method  string
