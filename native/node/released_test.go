@@ -127,9 +127,6 @@ func TestClusterResumesFromDataDirectoriesOfAnEarlierRelease(t *testing.T) {
 // and checks that encoding it again gives the same bytes. The handshakes are refused.
 func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 	t.Parallel()
-	cfg := Config{Dir: "unused", Cluster: "golden", Node: 5,
-		Peers: map[paxos.NodeID]string{5: "127.0.0.1:1"}}
-	own := helloOf(t, cfg, 5)
 	all, err := io.ReadAll(unzip(t, "frames.gz"))
 	require.NoError(t, err)
 	const oldForwardKind = 2 // no peer sends it any more
@@ -140,9 +137,8 @@ func TestMessagesOfAnEarlierReleaseReencodeToTheSameBytes(t *testing.T) {
 		n := binary.LittleEndian.Uint32(all)
 		b := all[4 : 4+n]
 		all = all[4+n:]
-		h, err := wire.DecodeHello(b)
+		_, err := wire.DecodeHello(b)
 		if _, old := errors.AsType[*wire.OldReleaseError](err); old {
-			require.NoError(t, own.Check(&h))
 			hellos++
 			continue
 		}

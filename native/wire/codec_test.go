@@ -12,8 +12,9 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 	h.Incarnation, h.Level, h.Purpose = 5, 6, ForBulk
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
 	h.Messages = 1
-	unused := append(appendHelloFieldHeader(h.AppendTo(nil), helloKeyUnused, 2), 1, 0)
-	later := append(appendHelloFieldHeader(unused, 99, 3), "new"...)
+	// Release 0.12 may send key 7, and is told the upgrade step only if its Hello can be read.
+	retired := append(appendHelloFieldHeader(h.AppendTo(nil), 7, 2), 1, 0)
+	later := append(appendHelloFieldHeader(retired, 99, 3), "new"...)
 	got, err := DecodeHello(later)
 	require.NoError(t, err, "a field of a later version is passed over")
 	require.Equal(t, h, got)

@@ -100,7 +100,6 @@
 //	5    1        revision of the message format that the node understands
 //	6    17 each  where the sender and its connected peers listen: node number (1), and IPv6
 //	              address or IPv4-mapped address (16)
-//	7    any      ignored
 //	8    0        the sender holds no data, and stops serving if it meets a rival
 //
 // After the handshake, messages travel in frames:

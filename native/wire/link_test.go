@@ -79,7 +79,7 @@ func TestOldHandshakeIsRefusedWithTheUpgradeStep(t *testing.T) {
 	refusal := closeReason(t, dialRaw(t, b, oldHandshake(helloOf(15))))
 	require.Equal(t, CodeRefused, refusal.Code)
 	require.Equal(t, (&OldReleaseError{15}).Error(), refusal.Reason)
-	require.Regexp(t, `WARN.*node 15 .*stop all nodes.*0\.12 first`, b.log.String())
+	require.Regexp(t, `WARN.*node 15 .*stop all nodes.*0\.13 first`, b.log.String())
 	require.Empty(t, b.gotHellos())
 }
 
@@ -97,14 +97,12 @@ func TestDialToANodeWithTheOldHandshakeNamesTheUpgradeStep(t *testing.T) {
 	require.Contains(t, a.downReason(1), (&OldReleaseError{1}).Error())
 }
 
-func TestQuestionForTheClusterIDIsAnsweredInBothEncodings(t *testing.T) {
+func TestQuestionForTheClusterIDIsAnswered(t *testing.T) {
 	b := newNode(t, 1, nil)
 	question := Hello{Cluster: "test", ClusterID: questionClusterID}
-	for _, encoded := range [][]byte{question.AppendTo(nil), oldHandshake(question)} {
-		answer := parseOtherCluster(closeReason(t, dialRaw(t, b, encoded)).Reason)
-		require.NotNil(t, answer)
-		require.Equal(t, [8]byte{7}, answer.expected)
-	}
+	answer := parseOtherCluster(closeReason(t, dialRaw(t, b, question.AppendTo(nil))).Reason)
+	require.NotNil(t, answer)
+	require.Equal(t, [8]byte{7}, answer.expected)
 }
 
 func TestThroughputEstimateCountsOnlyTimeSpentWriting(t *testing.T) {

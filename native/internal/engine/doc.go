@@ -281,7 +281,7 @@
 //
 // # Versions
 //
-// A cluster may mix releases from 0.11 on, so that its nodes can be upgraded one at a time, and
+// A cluster may mix releases from 0.13 on, so that its nodes can be upgraded one at a time, and
 // a node can be downgraded on the same data directory. A feature that older nodes could not execute
 // requires a higher cluster feature level. The first command that needs the level raises it,
 // provided that all voters and all connected learners have announced support for it in their

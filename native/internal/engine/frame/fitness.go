@@ -13,7 +13,7 @@ type Fitness struct {
 	Willing   bool          // it is healthy, and is not about to stop
 	Appointee paxos.NodeID  // the node that it has just handed over to for an operator, or 0
 	Reaches   paxos.NodeSet // the voters to which its round trip is short enough
-	Stalls    paxos.NodeSet // those of Reaches to which its pings often stall; needs StallsRevision
+	Stalls    paxos.NodeSet // those of Reaches to which its pings often stall
 }
 
 // AppendCandidacy appends a frame of kind Candidacy, or CandidacyAndStalls if a link stalls.
