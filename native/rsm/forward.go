@@ -27,7 +27,7 @@ const (
 	// groupHeader holds the ID of the group, because the address may now belong to another one.
 	groupHeader = "Synod-Group"
 	// outcomeHeader holds a key of forwardedOutcomes. A response without it comes from a node that
-	// has not tried the command, such as one of release 0.12.
+	// has not tried the command.
 	outcomeHeader = "Synod-Outcome"
 )
 

@@ -145,15 +145,15 @@ func (g *sequenceGroup) awaitHealthy() {
 	time.Sleep(1200 * time.Millisecond)
 }
 
-// requireAcceptIsRefused checks that no entry is sent that the previous release would ignore.
-func (g *sequenceGroup) requireAcceptIsRefused(i int) {
-	if testenv.Previous(g.t).Version != "0.12" {
-		return
-	}
-	response, err := http.Post("http://"+g.peers[i]+"/accept-state", "", nil)
-	require.NoError(g.t, err)
-	require.NoError(g.t, response.Body.Close())
-	require.Equal(g.t, http.StatusServiceUnavailable, response.StatusCode)
+// requireStateIsAccepted checks that the node with index i gives its state to the group. It needs a
+// moment to learn that its peers can take one.
+func (g *sequenceGroup) requireStateIsAccepted(i int) {
+	require.EventuallyWithT(g.t, func(t *assert.CollectT) {
+		answer, err := testenv.Fetch(g.t.Context(), http.DefaultClient, "POST",
+			"http://"+g.peers[i]+"/accept-state", "")
+		require.NoError(t, err)
+		require.Less(t, answer.Status, http.StatusMultipleChoices, answer.Body)
+	}, timeout, 50*time.Millisecond)
 }
 
 func TestRollingUpgradeFromThePreviousReleaseAndRollbackLoseNothing(t *testing.T) {
@@ -172,12 +172,16 @@ func TestRollingUpgradeFromThePreviousReleaseAndRollbackLoseNothing(t *testing.T
 			for i := range g.peers {
 				g.deploy(i, program)
 				g.awaitHealthy()
-				if i == 0 && program == current {
-					g.requireAcceptIsRefused(i)
-				}
 			}
 		}
 		stopLoad()
+
+		// Either release can make the other accept its state.
+		g.deploy(0, current)
+		for i := range 2 {
+			g.awaitHealthy()
+			g.requireStateIsAccepted(i)
+		}
 
 		for i := range g.clients {
 			var numbers map[string]int

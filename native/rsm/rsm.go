@@ -198,8 +198,8 @@ func (g *Group) Snapshot(ctx context.Context) error {
 // A machine in memory first restores its own snapshot. If that fails or loses a value, nothing is
 // accepted, the error is [ErrInvalid], and this node serves no clients until it restarts.
 //
-// The error is [ErrBusy] if a command was applied meanwhile, and [ErrVersion] if a connected node
-// runs Synod 0.12 or earlier. After [ErrUnknownOutcome], call it again.
+// The error is [ErrBusy] if a command was applied meanwhile. After [ErrUnknownOutcome], call it
+// again.
 func (g *Group) AcceptState(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -30,7 +30,7 @@ const (
 // note holds its format (1), the first slot known to differ from the receiver or 0 (8), the slot of
 // the first digest (8), and a digest for each slot from there on (4), which is 0 if there was no
 // result. A note of format 2 holds only the sender's InitialDigest (4). One of format 3 holds
-// nothing else, and says that the sender can execute the entries that accept a state.
+// nothing else, and tells release 0.13 that the sender can execute the entries that accept a state.
 type Results struct {
 	// InitialDigest describes the state with which this process has started a new data directory,
 	// or is 0. Equal states may have different digests, so a difference must remain a warning.
@@ -54,7 +54,6 @@ type digestComparison struct {
 	firstUnsentSlot                   paxos.Slot
 	ownMismatchSlot, peerMismatchSlot paxos.Slot // the first that each side has seen, or 0
 	initialStatesDiffer               bool
-	acceptsStates                     bool
 
 	// quietSends counts the calls of Send without a new digest since the last handshake, and
 	// repeatedAt is its value at the last repetition.
@@ -124,7 +123,7 @@ func (r *Results) forgetUpTo(slot paxos.Slot) {
 	r.doubtFrom = 0
 	for id := range r.peerComparisons {
 		c := &r.peerComparisons[id]
-		*c = digestComparison{processID: c.processID, acceptsStates: c.acceptsStates}
+		*c = digestComparison{processID: c.processID}
 	}
 }
 
@@ -229,9 +228,6 @@ func (r *Results) OnNote(from paxos.NodeID, note []byte) {
 		r.logger.Warn(r.initialStateWarning(from).String())
 	}
 
-	if len(note) == 1 && note[0] == acceptsStatesNoteFormat {
-		c.acceptsStates = true
-	}
 	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
 	}

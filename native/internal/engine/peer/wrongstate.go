@@ -2,7 +2,6 @@ package peer
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -73,16 +72,6 @@ func (hc *HashChecker) suspicionCondition() health.Condition {
 	return health.Condition{}
 }
 
-// OnPeerConditions takes the names of a peer's conditions. At version 0, a node of release 0.12
-// sends its hash even if its results differ after a restart, and only its conditions reveal that.
-func (hc *HashChecker) OnPeerConditions(from paxos.NodeID, names []string) {
-	hc.suspectPeers = hc.suspectPeers.Without(from)
-	if slices.Contains(names, string(health.ReplayDiffers)) {
-		hc.suspectPeers = hc.suspectPeers.With(from)
-		hc.forgetComparison(from)
-	}
-}
-
 // SoundPeers returns the voters that can serve in place of this node, while its state is wrong. Any
 // goroutine may call it.
 func (hc *HashChecker) SoundPeers() paxos.NodeSet { return paxos.NodeSet(hc.soundPeers.Load()) }
@@ -109,8 +98,7 @@ func (hc *HashChecker) deferToSoundPeers() {
 
 // peersThatSendHashes returns the connected peers that have a state and are not suspect.
 func (hc *HashChecker) peersThatSendHashes() (out paxos.NodeSet) {
-	peers := hc.connected &^ hc.suspectPeers
-	for id := peers.Next(0); id != paxos.NoNode; id = peers.Next(id + 1) {
+	for id := hc.connected.Next(0); id != paxos.NoNode; id = hc.connected.Next(id + 1) {
 		if hc.peerReports[id].Slot != 0 {
 			out = out.With(id)
 		}
@@ -135,20 +123,4 @@ func (hc *HashChecker) Accepted(slot paxos.Slot) {
 	case v.Result != nil:
 		hc.Results.doubt(v.Result.Slot)
 	}
-}
-
-// PeersThatCannotAcceptStates returns the connected peers that are not known to understand the
-// entries that accept a state.
-func (hc *HashChecker) PeersThatCannotAcceptStates() (out paxos.NodeSet) {
-	peers := hc.peers.Connected() &^ hc.peers.excludedPeers
-	if hc.replica.IsOpen() {
-		members := hc.replica.Era().Members
-		peers &^= members.Witnesses()
-	}
-	for id := peers.Next(0); id != paxos.NoNode; id = peers.Next(id + 1) {
-		if !hc.Results.peerComparisons[id].acceptsStates {
-			out = out.With(id)
-		}
-	}
-	return out
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/frame"
-	"github.com/synodlab/synod/native/internal/health"
 )
 
 func TestPeerThatReportsAChangedReplayOutvotesNobody(t *testing.T) {
@@ -16,16 +15,12 @@ func TestPeerThatReportsAChangedReplayOutvotesNobody(t *testing.T) {
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	k.Executed(5, 1)
-	report := func() {
-		for id := paxos.NodeID(2); id <= 3; id++ {
-			k.OnStateReport(id, &frame.StateReport{Process: 7, Slot: 5, Hash: 2})
-		}
+	for id := paxos.NodeID(2); id <= 3; id++ {
+		k.OnStateReport(id, &frame.StateReport{Process: 7, Slot: 5, Hash: 2})
 	}
-	report()
 	require.True(t, k.Wrong().Has(1))
 
-	k.OnPeerConditions(3, []string{string(health.ReplayDiffers)})
-	report()
+	k.OnStateReport(3, &frame.StateReport{Process: 7, Hash: frame.SuspectHash})
 	require.Zero(t, k.Wrong())
 }
 

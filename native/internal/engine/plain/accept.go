@@ -58,9 +58,6 @@ var ErrNotRestorable = errors.New(
 
 // Accept implements rsm.Group.AcceptState. maxBytes is the cluster's size limit for an entry.
 func (m *Machine) Accept(ctx context.Context, n *engine.Node, maxBytes int) error {
-	if err := n.AwaitPeersThatAcceptStates(ctx); err != nil {
-		return err
-	}
 	id, err := n.DoInAnyState(ctx, []byte{entryBeginState})
 	if err != nil {
 		return err
