@@ -29,7 +29,6 @@ func newSyncCluster(t testing.TB, n int, limits Limits) *syncCluster {
 	l := &syncCluster{executed: make([]Slot, n), data: make([]byte, 16)}
 	for i := range n {
 		c := configOf(n, NodeID(i), limits, 1)
-		c.Rules = newestRulesVersion
 		r, err := Open(&c)
 		require.NoError(t, err)
 		r.Start(0)

@@ -254,7 +254,11 @@ func TestIncarnationNumberIsNeverReusedForAnotherDisk(t *testing.T) {
 		require.NoError(t, err)
 		return m
 	}
-	s := newLargeSolo(t)
+	// Today's rules would also delay the old disk's return until its earlier slots are chosen.
+	c := configOf(3, 0, largeLimits(), 1)
+	c.Rules = RulesOfRelease04
+	s := soloOf(t, 3, c)
+	s.elect(1)
 	check := func(when string, want map[Member]Refusal) {
 		for member, ref := range want {
 			m := with(member)

@@ -23,13 +23,12 @@ func genesisOf(n int, limits Limits) Genesis {
 	return g
 }
 
-// configOf returns the Config of an initial member. It has the first version of the rules, and the
-// tests of what later versions add select those.
+// configOf returns the Config of an initial member. It has today's rules, like a real node.
 func configOf(n int, id NodeID, limits Limits, seed uint64) Config {
 	g := genesisOf(n, limits)
 	return Config{Genesis: g, Node: id, Life: 1, Disk: g.Founders[id],
 		Seed:     seed*64 + uint64(id) + 1,
-		Election: 100 * millisecond, Beat: 10 * millisecond, Rules: RulesOfRelease03}
+		Election: 100 * millisecond, Beat: 10 * millisecond}
 }
 
 // A network is a seeded simulation of a cluster. It loses, duplicates, delays and reorders
@@ -63,7 +62,7 @@ type network struct {
 	sent            map[Kind]int
 	seq             uint64
 	delay           [MaxNodes]Time // Config.Delay of each node
-	newestRules     NodeSet        // nodes with the newest rules; the seed picks those of the rest
+	oldRules        NodeSet        // nodes that start with rules 0 or 1, as the seed picks
 	stalledDisks    NodeSet        // nodes whose disk writes never finish
 	clockFaults     bool           // enables clock jumps, pauses and one-way links
 	maxCommandBytes int            // maximum command size
@@ -164,9 +163,8 @@ func (w *network) start(nd *simNode) {
 		c.Life = 0
 	}
 	c.Delay, c.Lease = w.delay[nd.id], w.lease
-	c.setRulesVersion(uint8(w.seed>>(1+nd.id%2)) & 1) // some clusters have mixed rules
-	if w.newestRules.Has(nd.id) {
-		c.Rules = newestRulesVersion
+	if w.oldRules.Has(nd.id) {
+		c.setRulesVersion(uint8(w.seed>>(1+nd.id%2)) & 1)
 	}
 	c.Contacts = NodeSet(1<<len(w.nodes) - 1)
 	if nd.r == nil {

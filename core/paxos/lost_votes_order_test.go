@@ -9,7 +9,6 @@ import (
 // replicaAfterReplay returns node 0 of three, started from the given records.
 func replicaAfterReplay(t *testing.T, recs ...Record) *soloReplica {
 	c := configOf(3, 0, smallLimits(), 1)
-	c.Rules = 2
 	var format Record
 	soloOf(t, 3, c).r.Header(&format)
 	r, err := Open(&c)

@@ -11,7 +11,7 @@ func everySlot(Slot) bool { return true }
 // networkWithNewestRules returns a cluster in which the given nodes have the newest rules.
 func networkWithNewestRules(t *testing.T, n int, nodes NodeSet, seed int64) *network {
 	w := newNetwork(t, n, smallLimits(), seed)
-	w.newestRules = nodes
+	w.oldRules = ^nodes
 	for _, nd := range w.nodes {
 		w.crash(nd)
 		w.start(nd)
@@ -73,7 +73,6 @@ func TestDamagedNodesCampaignInTurnUntilOneWins(t *testing.T) {
 		for seed := range int64(2 * tc.nodes) {
 			spec := clusterSpec{tc.nodes, smallLimits(), tc.nodes + 1 - tc.accept, tc.accept}
 			w := newNetworkFromSpec(t, spec, seed)
-			w.newestRules = 1<<tc.nodes - 1
 			w.commit(1)
 			old := w.awaitLeader()
 			w.run(50 * millisecond)
@@ -202,9 +201,7 @@ func TestNewLeaderFillsTheSlotsOfItsOwnLostVotes(t *testing.T) {
 }
 
 func TestPeerThatHasLostItsWholeWindowCountsForLaterSlots(t *testing.T) {
-	c := configOf(4, 0, smallLimits(), 1)
-	c.Rules = 2
-	s := withLostVote(t, 4, c)
+	s := withLostVote(t, 4, configOf(4, 0, smallLimits(), 1))
 	s.campaign()
 	for _, m := range promiseWithVote(lostBallot, "b") {
 		s.promise(1, m)
@@ -227,7 +224,6 @@ func TestNodesThatHaveLostTheirWholeWindowCompleteAnOversizedQuorum(t *testing.T
 	} {
 		for seed := range int64(10) {
 			w := newNetworkFromSpec(t, clusterSpec{tc.nodes, limits, tc.prepare, tc.accept}, seed)
-			w.newestRules = 1<<tc.nodes - 1
 			w.commit(1)
 			old := w.awaitLeader()
 			w.cut = func(_, to NodeID) bool { return to == old.id }

@@ -217,7 +217,7 @@ func TestNodesAgreeDespiteVotesLostToDiskDamage(t *testing.T) {
 	lost := 0
 	for seed := range int64(300) {
 		w := newNetwork(t, 2+int(seed/2%4), smallLimits(), seed)
-		w.newestRules = NodeSet(w.rng.Intn(64)) // from the next restart on
+		w.oldRules = ^NodeSet(w.rng.Intn(64)) // from the next restart on
 		w.commit(1)
 		w.lossPercent = 15
 		for range 60 {

@@ -168,7 +168,7 @@ func checkTopologies(t *testing.T, all []topology, seeds int) {
 			for seed := range seeds * len(all) {
 				g := all[seed/seeds]
 				w := newNetwork(t, g.nodes, smallLimits(), int64(seed))
-				w.fifo, w.newestRules = true, 1<<g.nodes-1
+				w.fifo = true
 				for _, nd := range w.nodes {
 					w.crash(nd)
 					w.start(nd)

@@ -22,7 +22,11 @@ func TestReplicasAgreeThroughEveryFault(t *testing.T) {
 
 func runChaosSeed(t testing.TB, seed int64) int {
 	sizes := []int{1, 2, 3, 3, 3, 4, 5, 5}
-	return runChaos(newNetwork(t, sizes[seed%8], smallLimits(), seed))
+	w := newNetwork(t, sizes[seed%8], smallLimits(), seed)
+	if seed%3 == 0 { // clusters with mixed rules must be safe too
+		w.oldRules = NodeSet(w.rng.Intn(32))
+	}
+	return runChaos(w)
 }
 
 func runChaos(w *network) int {

@@ -13,6 +13,7 @@ func TestReplicaRecordingReplaysWithIdenticalOutput(t *testing.T) {
 	for seed := int64(0); seed < 24; seed++ {
 		w := newNetwork(t, 3, largeLimits(), seed)
 		w.recording = true
+		w.oldRules = NodeSet(seed) // stored recordings have earlier rules
 		for len(w.nodes) < 5 {
 			w.addNode(DiskID{byte(len(w.nodes) + 1)})
 		}
@@ -93,9 +94,13 @@ func FuzzReplayRecording(f *testing.F) {
 // The same run must produce the same bytes on amd64, arm64 and wasm. Any change to the replica's
 // outputs changes this hash, so it cannot happen unnoticed.
 func TestReplicaOutputHashIsPlatformIndependent(t *testing.T) {
-	require.Equal(t, uint64(0xec6c790da1af4076), hashOfRun(newNetwork(t, 3, smallLimits(), 1)),
+	w := newNetwork(t, 3, smallLimits(), 1)
+	w.oldRules = 0b111 // this seed picks rules 0
+	require.Equal(t, uint64(0xec6c790da1af4076), hashOfRun(w),
 		"with rules 0 and no leases, the replica must behave as in release 0.3")
-	w := newNetwork(t, 3, smallLimits(), 7) // all nodes have rules 1
+
+	w = newNetwork(t, 3, smallLimits(), 7)
+	w.oldRules = 0b111 // this seed picks rules 1
 	w.lease = 150 * millisecond
 	require.Equal(t, replayCompatibilityHash, hashOfRun(w),
 		"the replica's behavior changed: update the constant")
