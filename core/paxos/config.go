@@ -146,6 +146,9 @@ func (c *Config) validate() error {
 	return nil
 }
 
+// electionJitter returns the limit of the random part of the election timeout.
+func (c *Config) electionJitter() Time { return min(c.Election, 5*c.Beat) }
+
 // Bytes estimates how much memory a replica with this configuration uses. Open allocates all of it,
 // except that payload buffers of several MiB grow on demand.
 func (c *Config) Bytes() int { return int(min(c.Genesis.Limits.replicaBytes(), maxInt)) }

@@ -174,6 +174,7 @@
 //	distinguish a replacement disk from the old one    epochs.go        validSuccessor
 //	start an election                                  elector.go       campaignIfDue
 //	replace a crashed leader without a timeout         suspect.go       Suspect
+//	replace a silent leader without a timeout          watchdog.go      Watchdog, Doubt
 //	step down for lack of a quorum or of progress      elector.go       resignIfIsolatedOrStalled
 //	step down after another leader's entry was chosen  replica.go       advanceChosenPrefix
 //	fetch missed entries from a peer                   catchup.go       scheduleFetch

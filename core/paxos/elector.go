@@ -24,7 +24,7 @@ type elector struct {
 	newConfigPrepareAt       Time           // when the leader began phase 1 for a new configuration
 	promiseDurable           bool           // the candidate's own promise is durable
 	heartbeatPending         bool           // the next Drain sends heartbeats
-	leaderSuspected          bool           // no leader or candidate has been heard since Suspect
+	suspicion                suspicion      // why the leader seems to have failed
 	transferTo               NodeID         // target of a leadership transfer; NoNode if none
 	prepareTargets           NodeSet        // peers to which the next Drain sends a Prepare
 	peersMissingPromiseParts NodeSet        // peers in prepareTargets whose promise was partly lost
@@ -47,7 +47,7 @@ type elector struct {
 func (r *Replica) resetElectionTimer() {
 	e := &r.elector
 	e.timerResetAt = r.now
-	jitter := uint64(min(r.config.Election, 5*r.config.Beat))
+	jitter := uint64(r.config.electionJitter())
 	e.electionTimeout = r.config.Election/4 + Time(e.random.next()%jitter) + r.config.Delay
 }
 
@@ -71,7 +71,7 @@ func (e *elector) noteLeaderContact(b Ballot, now Time) (newer bool) {
 		e.leader = b.Node()
 		e.leaderHeardAt = now
 		e.timerResetAt = now
-		e.leaderSuspected = false
+		e.suspicion = noSuspicion
 	}
 	return b > e.leaderBallot
 }
@@ -95,7 +95,7 @@ func (r *Replica) stepDown() {
 
 	r.role = Follower
 	r.elector.leader = NoNode
-	r.elector.leaderSuspected = false
+	r.elector.suspicion = noSuspicion
 	r.elector.prepareTargets = 0
 	r.elector.resendTargets = 0
 	r.elector.windowFullPeers = 0

@@ -120,7 +120,7 @@ func (r *Replica) heartbeatStatus() peerStatus {
 	}
 
 	hearsLeader := e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL()
-	if r.role == Leader || hearsLeader {
+	if r.role == Leader || (hearsLeader && !r.doubtsLeader()) {
 		return p | statusHasLeader | statusLeaderExpected
 	}
 	if r.anyPeerHasStatus(statusHasLeader) || r.madeRecentPhase1Progress() || r.promiseInFlight() {
@@ -166,7 +166,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 		if m.Chosen > r.log.chosenPrefix {
 			r.scheduleFetch(m.From, m.Chosen, r.config.Beat)
 		}
-		if e.leaderSuspected {
+		if e.suspicion != noSuspicion {
 			r.onStatusWhileSuspecting(previous)
 		}
 		return
@@ -238,7 +238,7 @@ func (r *Replica) sendHeartbeats() {
 	if r.role == Leader {
 		m.Ballot = r.proposer.ballot
 		r.sentChosenPrefix = max(r.sentChosenPrefix, m.Chosen)
-	} else if e.leader != NoNode {
+	} else if e.leader != NoNode && !r.doubtsLeader() {
 		m.Ballot = e.leaderBallot
 	}
 

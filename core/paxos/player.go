@@ -277,7 +277,7 @@ func (p *Player) playReconfigureEvent(b []byte) error {
 // playScalarEvent replays an event whose body is a single 64-bit number.
 func (p *Player) playScalarEvent(kind byte, b []byte) error {
 	if len(b) != 8 {
-		if kind > eventSuspect {
+		if kind > eventDoubt {
 			return errUnknownEventKind
 		}
 		return errMalformedEvent
@@ -291,6 +291,9 @@ func (p *Player) playScalarEvent(kind byte, b []byte) error {
 	case eventTick:
 		p.now = Time(n)
 		p.replica.Tick(p.now)
+	case eventDoubt:
+		p.now = Time(n)
+		p.replica.Doubt(p.now)
 	case eventPersisted:
 		p.replica.Persisted(LSN(n))
 	case eventApplied:

@@ -188,8 +188,11 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			uint64(p.ballot), uint64(p.votedSpan.Lo), uint64(p.votedSpan.Hi))
 	}
 
-	if e.leaderSuspected {
+	switch e.suspicion {
+	case suspectedCrash:
 		dst = append(dst, '?')
+	case suspectedSilence:
+		dst = append(dst, '~')
 	}
 
 	if l := r.acceptor.unreadableVotes; l != nil {

@@ -98,8 +98,9 @@ func (sc *stateCodec) visitReplica(r *Replica) {
 	if !sc.beforeVersion6 {
 		sc.visitVersion6Fields(r)
 	}
-	if r.rulesVersion >= 2 { // only recordings of version 7 have these rules, and this field
-		sc.visitBools(&r.elector.leaderSuspected)
+	if r.rulesVersion >= 2 { // recordings before version 7 have neither these rules nor this field
+		visitVarints(sc, &r.elector.suspicion)
+		sc.markInvalidUnless(r.elector.suspicion <= suspectedSilence)
 	}
 
 	sc.visitWitnessActivation(&r.witnessStandby, &r.memberships)

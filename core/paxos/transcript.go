@@ -31,13 +31,14 @@ package paxos
 //	26 open       same as event 1 · rules 1
 //	27 share votes nodes 8
 //	28 suspect    time 8 · node 1
+//	29 doubt      time 8
 //
 // A recording of version 1 begins with event 1, and uses only events 1 to 16. Version 2 begins with
 // event 18, and version 3 is an [Excerpt]. Version 4 is like version 2 or 3, with an origin event
 // before each open or resume. Version 5 may also hold the rebuilt records and lost votes that
 // [Replica.Replay] describes. Version 6 opens with event 26, and its images have more fields.
-// Version 7 may have rules 2, and then event 28 and one more field in its images. A Player can
-// replay all versions.
+// Version 7 may have rules 2, and then event 28 and one more field in its images. Version 8 may
+// also have event 29, and a third value of that field. A Player can replay all versions.
 type Transcript []byte
 
 const (
@@ -69,6 +70,7 @@ const (
 	eventOpenV6
 	eventShareVotes
 	eventSuspect
+	eventDoubt
 )
 
 // replayCompatibilityHash is a fingerprint of how this version of the replica responds to its
@@ -190,6 +192,9 @@ func (t *Transcript) Suspect(now Time, n NodeID) {
 	*t = append(*t, byte(n))
 	t.endEvent(at)
 }
+
+// Doubt records a call to [Replica.Doubt].
+func (t *Transcript) Doubt(now Time) { t.appendScalarEvent(eventDoubt, uint64(now)) }
 
 // Reconfigure records a call to [Replica.Reconfigure], whether or not the change is taken.
 func (t *Transcript) Reconfigure(base Era, m *Members) {
