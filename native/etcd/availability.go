@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -99,7 +100,8 @@ func (n *servedNode) monitorAvailability(ctx context.Context) {
 		if !reading && (impaired > 0 || elapsed >= probeInterval) {
 			reading = true
 			go func() {
-				_, err := n.Read(ctx, kv.AppendRequest(nil, noopReadRequest(trustedCaller)))
+				probe := kv.AppendRequest(nil, noopReadRequest(trustedCaller))
+				_, err := n.Read(base.AsProbe(ctx), probe)
 				result <- err
 			}()
 		}

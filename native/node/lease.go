@@ -91,6 +91,10 @@ func (e *leaseExpirer) tick(v *base.View, store *kv.Store,
 	if !v.Leads || !v.Idle || stats.Alarms.Corrupt != 0 {
 		return nil, paxos.Never
 	}
+	// The leases are about to be extended, and then get their grace period.
+	if v.OutagePending {
+		return nil, paxos.Never
+	}
 
 	// Use v.Now, not the clock. The process may have been frozen since v.Now, and the leases have
 	// not been extended for that outage yet.

@@ -175,7 +175,7 @@ func (o *Options) checkReadSucceeds(ctx context.Context, local bool) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	_, err := o.Node.Read(ctx, command)
+	_, err := o.Node.Read(base.AsProbe(ctx), command)
 	if starting && errors.Is(err, context.DeadlineExceeded) {
 		return errors.New(health.Starting.New().What)
 	}

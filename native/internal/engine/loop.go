@@ -57,6 +57,7 @@ type eventLoop struct {
 	memberRemovals *memberRemovalTracker
 	lowSpace       *lowSpaceTracker
 	leaderOutages  *leaderOutageTracker
+	leaderWatch    leaderWatch
 	oldVotes       oldVoteFinder
 
 	clients         request.Clients
@@ -74,6 +75,7 @@ type eventLoop struct {
 
 	timer                base.Timer
 	timerAt              paxos.Time
+	timerSetAt           paxos.Time   // when the last turn began, before which the timer cannot be late
 	nextTickAt           paxos.Time   // when the replica needs its next Tick
 	checkTimeoutsAt      paxos.Time   // when the deadlines of requests are checked next
 	reportStatusAt       paxos.Time   // when reportStatus runs next
@@ -144,6 +146,8 @@ func (l *eventLoop) takeRequests(b *inputBatch) {
 // processInputs runs one iteration of the event loop for a node that is not stopping.
 func (l *eventLoop) processInputs(b *inputBatch) error {
 	now := l.currentTurn.Now
+	l.noteLateTimer(now)
+
 	// Process handshakes before messages. A handshake may complete the bootstrap, and any message
 	// that is processed before the bootstrap is dropped.
 	for i := range b.handshakes {
@@ -231,6 +235,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	if now >= l.nextTickAt {
 		l.replica.Tick(now)
 	}
+	l.watchLeader(now)
 	levelRises := l.raiseToBaseLevel(now)
 
 	l.lowSpace.updateWriteRefusal()
@@ -248,6 +253,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		again = (l.replica.AppliedTo() != delivered && queued > 0) || l.reads.Released()
 	}
 
+	l.logEndOfDoubt(now)
 	if l.bootstrap.Announce() {
 		l.peers.Reconnect()
 	}
@@ -282,17 +288,18 @@ func (l *eventLoop) startBackgroundJobs() {
 			leader = paxos.NoNode
 			leads = false
 		}
-		if l.leaderOutages.updateLeaderlessTime(leader) {
+		if l.leaderOutages.updateLeaderlessTime(leader, r.Ballot()) {
 			l.reportStatusAt = 0
 		}
 
 		l.applyQueue.Work(base.View{
-			Now:      l.currentTurn.Now,
-			Leader:   leader,
-			Ballot:   r.Ballot(),
-			Leads:    leads,
-			Idle:     l.proposals.InternalIdle(),
-			Downtime: l.leaderOutages.downtime,
+			Now:           l.currentTurn.Now,
+			Leader:        leader,
+			Ballot:        r.Ballot(),
+			Leads:         leads,
+			Idle:          l.proposals.InternalIdle(),
+			Downtime:      l.leaderOutages.downtime,
+			OutagePending: l.leaderOutages.outage.pending,
 		})
 	}
 }
@@ -319,13 +326,14 @@ func (l *eventLoop) setTimer(g *batchingDelayFlags) {
 	at := min(l.nextTickAt, l.reportStatusAt, commandsAt, readsAt, l.peers.DueAt(),
 		l.storage.Summarizer.DueAt())
 	if l.replica.IsOpen() {
-		at = min(at, l.applyQueue.DueAt())
+		at = min(at, l.applyQueue.DueAt(), l.leaderWatch.nextCheckAt)
 	}
 	hasRequests := l.proposals.Busy() || l.reads.Busy() || l.memberChanges.Busy() ||
 		l.leaderTransfers.Busy()
 	if hasRequests {
 		at = min(at, l.checkTimeoutsAt)
 	}
+	l.timerSetAt = l.currentTurn.Now
 	if now := l.currentTurn.Now; at != l.timerAt || at <= now {
 		l.timerAt = at
 		l.timer.Reset(time.Duration(at - now))
@@ -451,7 +459,8 @@ func (l *eventLoop) startReplica() {
 	l.storage.ClearRestored()
 	l.firstSnapshot.begin()
 	l.nextTickAt = l.currentTurn.Now
-	l.leaderOutages.startMeasuring()
+	l.leaderWatch = leaderWatch{watchdog: l.replica.NewWatchdog()}
+	l.leaderOutages.startMeasuring(l.leaderWatch.watchdog.LongestTimeout())
 	l.applyNewConfiguration()
 	l.memberRemovals.refreshMemberPlans()
 }
@@ -518,7 +527,7 @@ func (l *eventLoop) reportStatus() {
 	l.recordConditions()
 
 	queued, open, _ := l.proposals.Counts()
-	l.metrics.Copy(queued, open)
+	l.metrics.Copy(queued, open, &l.leaderWatch.watchdog)
 	l.coalescer.Reset()
 	l.storage.SideFiles.Work()
 }

@@ -69,6 +69,9 @@ func (n *Node) Start(command []byte, w request.Waiter) bool {
 // access the machine. If Read returns an error, read has not been called and never will be.
 func (n *Node) Read(ctx context.Context, read func()) error {
 	return n.read(ctx, read, n.awaitReady, func(call *request.Call, then func()) bool {
+		if base.IsProbe(ctx) {
+			return n.inbox.addRead(request.NewProbe(call, then))
+		}
 		return n.inbox.addRead(request.NewRead(call, then))
 	})
 }

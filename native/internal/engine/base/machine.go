@@ -91,7 +91,9 @@ type View struct {
 	// Downtime is the total time for which this node has known of no working leader. Each outage is
 	// added when it ends.
 	Downtime paxos.Time
-	Idle     bool // all commands that Tick returned earlier have completed
+	// OutagePending is true from a quick election until the outage before it is added to Downtime.
+	OutagePending bool
+	Idle          bool // all commands that Tick returned earlier have completed
 }
 
 // An Image is the content of a snapshot file, after Codec.Load has read and checked it.

@@ -307,6 +307,21 @@ func (r *Replica) Suspect(now paxos.Time, n paxos.NodeID) {
 	r.replica.Suspect(now, n)
 }
 
+// Doubt records its input and calls [paxos.Replica.Doubt].
+func (r *Replica) Doubt(now paxos.Time) {
+	if r.recorder.enabled() {
+		r.recorder.transcript.Doubt(now)
+	}
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Doubt(now)
+	}
+	r.replica.Doubt(now)
+}
+
+// NewWatchdog returns a watchdog for the replica. Its inputs need no recording, because it acts only
+// through Doubt.
+func (r *Replica) NewWatchdog() paxos.Watchdog { return paxos.NewWatchdog(r.replica) }
+
 // Reconfigure records its input and calls [paxos.Replica.Reconfigure].
 func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, paxos.Refusal) {
 	if r.recorder.enabled() {

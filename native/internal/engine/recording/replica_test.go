@@ -71,6 +71,7 @@ func callEveryInput(t *testing.T, r *Replica) map[string]bool {
 	call("Carries", func() { r.Carries(2, 1000, 10) })
 	call("ShareVotes", func() { r.ShareVotes(6) })
 	call("Suspect", func() { r.Suspect(30002, 2) })
+	call("Doubt", func() { r.Doubt(30002) })
 	call("Transfer", func() { r.Transfer(2) })
 	call("Supplied", func() {
 		r.Supplied(&paxos.Supply{To: 2}, []paxos.Entry{{Kind: paxos.Value}}, new(paxos.Message))

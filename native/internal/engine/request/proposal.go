@@ -102,13 +102,14 @@ type Proposals struct {
 	applyQueue *apply.Queue
 	storage    *storage.Storage
 
-	clientID     uint64                 // this process's client ID in the log
-	lastSeq      uint64                 // the sequence number of its last command
-	answeredSeq  uint64                 // all commands up to this one have been answered
-	inFlight     map[uint64]*Proposal   // local commands that have a sequence number
-	fromPeers    map[frame.ID]*Proposal // commands forwarded by peers
-	lastExecuted executionProgress
-	unconfirmed  map[frame.ID]base.Sender // see audit.go
+	clientID       uint64                 // this process's client ID in the log
+	lastSeq        uint64                 // the sequence number of its last command
+	answeredSeq    uint64                 // all commands up to this one have been answered
+	inFlight       map[uint64]*Proposal   // local commands that have a sequence number
+	fromPeers      map[frame.ID]*Proposal // commands forwarded by peers
+	numFromClients int                    // unanswered commands that have a waiter
+	lastExecuted   executionProgress
+	unconfirmed    map[frame.ID]base.Sender // see audit.go
 
 	internalCommands []*Proposal // unfinished commands of the state machine itself, and no-ops
 
@@ -164,6 +165,9 @@ func newClientID(t *base.Turn, highest uint64, node paxos.NodeID) uint64 {
 
 // Busy reports whether any command of this node has no answer yet.
 func (ps *Proposals) Busy() bool { return len(ps.inFlight) > 0 || ps.queue.count > 0 }
+
+// ClientsWait is like Busy, but ignores the commands of peers and of the node itself.
+func (ps *Proposals) ClientsWait() bool { return ps.numFromClients > 0 }
 
 // Counts returns the numbers of queued commands, of local commands that have been given to a
 // leader, and of unfinished commands forwarded by peers.
@@ -388,6 +392,8 @@ func (ps *Proposals) finishWith(p *Proposal, r *base.Result) {
 		p.err = r.Err
 		return
 	}
+
+	ps.numFromClients--
 	// Count the failure only for asynchronous requests. A blocking caller counts its own failures,
 	// including those that happen before the command is queued.
 	if call, blocks := p.waiter.(*Call); blocks {

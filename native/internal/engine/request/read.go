@@ -24,6 +24,7 @@ type Read struct {
 	batchNumber uint64     // of the local confirmation round, or of the request to the leader
 	index       paxos.Slot // the slot that must be executed before the read is answered
 	callback    func()     // if not nil, it runs instead of answering the waiter
+	fromClient  bool       // it is neither a peer's nor a probe
 	ended       bool
 	err         error // the result, once the read has ended
 
@@ -41,6 +42,11 @@ type Read struct {
 // called with exclusive access to the state machine once the read is confirmed. In that case, w is
 // answered only on failure.
 func NewRead(w Waiter, then func()) *Read {
+	return &Read{request: request{waiter: w}, callback: then, fromClient: true}
+}
+
+// NewProbe is like NewRead, for a read that only checks this node's health.
+func NewProbe(w Waiter, then func()) *Read {
 	return &Read{request: request{waiter: w}, callback: then}
 }
 
@@ -68,8 +74,9 @@ type Reads struct {
 	awaitingLeader []*Read // waiting for the leader's reply, ordered by number
 	awaitingApply  []*Read // waiting for their read index to be executed
 
-	numFromPeers int // reads of peers
-	batcher      batcher
+	numFromPeers   int // reads of peers
+	numFromClients int
+	batcher        batcher
 }
 
 // NewReads returns a Reads with no pending reads.
@@ -94,12 +101,19 @@ func (rs *Reads) Busy() bool {
 	return all > rs.numFromPeers
 }
 
+// ClientsWait is like Busy, but ignores probes and the reads of the node itself.
+func (rs *Reads) ClientsWait() bool { return rs.numFromClients > 0 }
+
 // Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
 // caller has none, it waits as long as a command does.
 func (rs *Reads) Add(all []*Read) {
 	turn := rs.loopTurn
 	wait := paxos.Time(rs.cfg.LeaderWait())
 	for _, r := range all {
+		if r.fromClient {
+			rs.numFromClients++
+		}
+
 		r.noLeaderDeadline = turn.Now + wait
 		r.deadline = turn.Now + 2*wait
 		if w, ok := r.waiter.(DeadlineWaiter); ok {
@@ -191,6 +205,10 @@ func (rs *Reads) WaitsFor(round uint64) bool {
 func (rs *Reads) complete(r *Read, err error) {
 	r.ended = true
 	r.err = err
+	if r.fromClient {
+		rs.numFromClients--
+	}
+
 	switch {
 	case r.waiter == nil:
 	case r.callback != nil && err == nil:

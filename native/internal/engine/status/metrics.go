@@ -36,6 +36,7 @@ type Metrics struct {
 	replicaCounters  []uint64   // indexed by paxos.Counter; empty before bootstrap
 	queuedCommands   int        // commands that have not been given to a leader yet
 	inFlightCommands int        // commands of this node's clients that were given to a leader
+	leaderPatience   time.Duration
 }
 
 // NewMetrics returns the metrics of a node.
@@ -73,14 +74,16 @@ func (m *Metrics) Synced(took time.Duration) {
 	}
 }
 
-// Copy saves the queue lengths and the replica's counters for Collect. The event loop calls it.
-func (m *Metrics) Copy(queued, open int) {
+// Copy saves the queue lengths, the replica's counters and the patience of its watchdog for Collect.
+// The event loop calls it.
+func (m *Metrics) Copy(queued, open int, watchdog *paxos.Watchdog) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.queuedCommands = queued
 	m.inFlightCommands = open
 	m.replicaCounters = m.replicaCounters[:0]
 	if r := m.replica; r.IsOpen() {
+		m.leaderPatience = time.Duration(watchdog.Patience())
 		for i := range paxos.Counters() {
 			m.replicaCounters = append(m.replicaCounters, r.Counter(paxos.Counter(i)))
 		}
@@ -108,6 +111,9 @@ var (
 		"The value is 1 if this node is the leader, and 0 otherwise.")
 	leaderIDMetric = Describe("leader",
 		"The node number of the leader that this node follows, or 0 if no leader is known.")
+	leaderPatienceMetric = Describe("leader_patience_seconds",
+		"The time for which this node lets a request wait for a silent leader before it asks for an election, apart from two round trips. "+
+			"It rises with the delays of the last five to ten minutes, up to the election timeout.")
 	ballotRoundMetric = Describe("ballot_round",
 		"The round of the highest ballot that this node has promised. It rises with each election.")
 	divergedPeersMetric = Describe("other_stores",
@@ -245,11 +251,13 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 	m.mu.Lock()
 	open := m.inFlightCommands
 	queued := m.queuedCommands
+	patience := m.leaderPatience
 	counters := slices.Clone(m.replicaCounters)
 	m.mu.Unlock()
 
 	out.Gauge(inFlightCommandsMetric, float64(open))
 	out.Gauge(queuedCommandsMetric, float64(queued))
+	out.Gauge(leaderPatienceMetric, patience.Seconds())
 	for i, v := range counters {
 		name := paxos.Counter(i).String()
 		if reason, is := strings.CutPrefix(name, "refused_"); is {

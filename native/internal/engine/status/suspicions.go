@@ -20,6 +20,11 @@ func (ev *Events) PeerStopped(r *recording.Replica, peer paxos.NodeID) {
 	}
 }
 
+// LeaderSilent records that this node doubts its leader, which has been silent for longer than usual.
+func (ev *Events) LeaderSilent(leader paxos.NodeID) {
+	ev.recordEarlySuspicion(leader, events.LeaderSilent)
+}
+
 // followedLeader is the peer that this node has last known as its leader.
 type followedLeader struct {
 	id      paxos.NodeID
