@@ -25,9 +25,10 @@ func NewBuilder() *kv.Builder {
 // part, even if they have the same state.
 //
 // The store resumes at a revision that is taken from the clock, above all that the old cluster or
-// an earlier restore has used, so fencing tokens keep rising. Its history is compacted there, which
-// makes every watcher reload. Each key keeps its own revisions. If the clock is implausible, or
-// behind s, Restore resumes well above s, and logs a warning to c.Logger.
+// an earlier restore has used, so fencing tokens keep rising. It has at most 14 digits, unless that
+// of s has more. The history is compacted there, which ends every earlier watch. Each key keeps its
+// own revisions. If the clock is implausible, or behind s, Restore resumes well above s, and logs a
+// warning to c.Logger.
 //
 // Restore uses Dir, Cluster, Node and Limits from c, and the settings for how files are written.
 // Peers may be nil; otherwise it is saved as the addresses of the nodes that will join. The
@@ -35,7 +36,7 @@ func NewBuilder() *kv.Builder {
 // interrupted, call it again. Until then, Open refuses a directory in which it has left a part of s.
 func Restore(ctx context.Context, c Config, s *kv.Store) error {
 	config := c.engineConfig()
-	revision := backup.Resume(&config, s.Stats().Revision, 0)
+	revision := backup.ResumeRevision(&config, s.Stats().Revision, 0)
 
 	b := NewBuilder()
 	b.Compact(revision)

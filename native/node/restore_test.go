@@ -43,6 +43,7 @@ func TestRestoreReusesNoRevisionAndEndsEveryWatch(t *testing.T) {
 		require.Greater(t, c.nodes[1].Stats().CompactRevision, highest+1)
 		require.EqualValues(t, 1, c.nodes[1].Stats().Leases)
 		highest = c.execute(1, put("b", "2")).Revision
+		require.Less(t, highest, int64(1e14), "Lua writes only 14 digits")
 		c.stop(1)
 	}
 	require.EqualValues(t, 50, state.Stats().Revision, "the caller's store is unchanged")

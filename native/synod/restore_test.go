@@ -96,7 +96,8 @@ func TestEveryRestoreResumesAboveTheLastAndCompacts(t *testing.T) {
 		out := requireExit(t, 0, append([]string{"restore", "--data-dir", dir}, args...)...)
 		got := readFromDir(t, dir, "synod", 1, "a")
 		require.Equal(t, "4", string(got.KVs[0].Value))
-		require.Greater(t, got.Revision, highest+1000)
+		require.Greater(t, got.Revision, highest+100)
+		require.Less(t, got.Revision, int64(1e14), "Lua writes only 14 digits")
 		require.Contains(t, out, fmt.Sprint("compacted at ", got.Revision))
 		require.Contains(t, out, "one machine only")
 		highest = got.Revision
@@ -129,6 +130,7 @@ func TestRestoreRefusesInvalidInputWithAReason(t *testing.T) {
 		"not both":                  {file, "--data-dir", dir, "--survivor", "x"},
 		"--data-dir is missing":     {file},
 		"--node 16":                 {file, "--data-dir", dir, "--node", "16"},
+		"must be from 0 to":         {file, "--data-dir", dir, "--bump-revision", "4503599627370497"},
 		"--mark-compacted=false":    {file, "--data-dir", dir, "--mark-compacted=false"},
 		"--mark-compacted=true": {file, "--data-dir", dir, "--mark-compacted",
 			"--bump-revision", "0"},

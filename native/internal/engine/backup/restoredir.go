@@ -216,7 +216,7 @@ func (t restoreTarget) removeRestore() error {
 func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
 	c.Join = false
-	next := Resume(&c, int64(last), 0)
+	next := resumeSlot(&c, int64(last))
 	return t.createLog(ctx, c, paxos.Slot(next), state, nil)
 }
 

@@ -128,8 +128,9 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 	f.keepsRevisions = c.Flags().Changed("bump-revision") && f.minimumBump == 0
 
 	switch {
-	case f.minimumBump < 0 || f.minimumBump > 1<<40:
-		return fmt.Errorf("--bump-revision %d: must be from 0 to %d", f.minimumBump, int64(1)<<40)
+	case f.minimumBump < 0 || f.minimumBump > backup.MaxMinimum:
+		return fmt.Errorf("--bump-revision %d: must be from 0 to %d", f.minimumBump,
+			int64(backup.MaxMinimum))
 	case c.Flags().Changed("mark-compacted") && f.markCompacted == f.keepsRevisions:
 		return fmt.Errorf(
 			"--mark-compacted=%t: the history is kept with --bump-revision 0, and compacted otherwise; leave this flag out",
@@ -345,7 +346,7 @@ func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, b *
 	// Unlike node.Restore, this applies the minimum, and needs no second copy of the store's index.
 	revision := last
 	if !f.keepsRevisions {
-		revision = backup.Resume(&base.Config{Logger: config.Logger}, last, f.minimumBump)
+		revision = backup.ResumeRevision(&base.Config{Logger: config.Logger}, last, f.minimumBump)
 		b.Compact(revision)
 	}
 	s, _ := b.Store(revision)
