@@ -89,10 +89,10 @@ var (
 	proposalsFailedMetric = newEtcdMetric("server_proposals_failed_total",
 		"The number of commands from this node's clients that failed without a response from the store, for example because of a timeout.")
 	dbSizeMetric = newEtcdMetric("mvcc_db_total_size_in_bytes",
-		"The total size of all keys and values, including their history, in bytes. It equals synod_store_bytes.")
+		"The size of the store as the quota counts it, in bytes. It equals synod_quota_used_bytes.")
 	dbSizeInUseMetric = newEtcdMetric("mvcc_db_total_size_in_use_in_bytes",
 		"The size of the data in use, in bytes. "+
-			"It equals synod_store_bytes, because Synod has no database file with unused pages.")
+			"It equals synod_quota_used_bytes, because Synod has no database file with unused pages.")
 	quotaBytesMetric = newEtcdMetric("server_quota_backend_bytes",
 		"The value of synod_quota_used_bytes at which this node refuses puts, or 0 if there is no limit.")
 	totalKeysMetric = newEtcdMetric("debugging_mvcc_keys_total",
@@ -154,8 +154,10 @@ func (n *Node) collectEtcdMetrics(s *Status, out metric.Sink) {
 	out.Gauge(proposalsPendingMetric, float64(pending))
 	out.Count(proposalsFailedMetric, n.engine.Counters().Failed.Load())
 
-	out.Gauge(dbSizeMetric, float64(s.Store.Bytes))
-	out.Gauge(dbSizeInUseMetric, float64(s.Store.Bytes))
+	// etcd's alert divides the size by the quota, so both must count the overhead.
+	used := float64(quotaUsedBytes(&s.Store))
+	out.Gauge(dbSizeMetric, used)
+	out.Gauge(dbSizeInUseMetric, used)
 	out.Gauge(quotaBytesMetric, float64(max(s.Quota, 0)))
 	out.Gauge(totalKeysMetric, float64(s.Store.Keys))
 	out.Gauge(currentRevisionMetric, float64(s.Store.Revision))

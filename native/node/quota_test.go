@@ -62,3 +62,19 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	require.NoError(t, n.AwaitCompaction(t.Context()))
 	require.InDelta(t, quota/2/versionOverheadBytes, fill(), 15)
 }
+
+func TestEtcdSizeMetricsReachTheQuotaWhenWritesStop(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes = 10_000 })
+	c.start(1)
+	n := c.nodes[1]
+	c.eventually("the node to catch up", n.engine.CaughtUp)
+	for i := 0; c.execute(1, put(fmt.Sprint(i), "v")).Code == kv.OK; i++ {
+		require.Less(t, i, 1000, "the store never fills")
+	}
+
+	// etcdDatabaseQuotaLowSpace fires at 95%.
+	quota := metricOf(t, n, "etcd_server_quota_backend_bytes")
+	require.InEpsilon(t, quota, metricOf(t, n, "etcd_mvcc_db_total_size_in_bytes"), 0.05)
+	require.InEpsilon(t, quota, metricOf(t, n, "etcd_mvcc_db_total_size_in_use_in_bytes"), 0.05)
+}
