@@ -329,7 +329,7 @@ worker-journey:
 	.ci/setup node
 	$(long) go test -count=1 -v -timeout 30m -run WorkerProject ./.ci/repository
 
-## programs: install kube-apiserver, Patroni, HAProxy and h2spec, and run them against a cluster
+## programs: install kube-apiserver, Patroni, proxies, Lua and h2spec, and run them on a cluster
 programs: bin/synod
 	.ci/setup programs
 	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./programs

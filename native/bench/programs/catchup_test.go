@@ -63,10 +63,8 @@ listen another-source
 const lagging = 2
 
 func TestWritesWaitForANodeThatCatchesUpWhateverTheirRoute(t *testing.T) {
-	testenv.Soak(t)
 	x, link := startSynodBehindLink(t)
-	nginx := x.startProxy("nginx.conf", plainNginxConfig, firstPort+12,
-		"nginx", "-p", x.Dir, "-e", "stderr", "-c")
+	nginx := x.startNginx()
 	haproxy := x.startProxy("haproxy.cfg", plainHAProxyConfig, firstPort+15, "haproxy", "-db", "-f")
 	x.restartFarBehind(link)
 
@@ -130,6 +128,7 @@ func putThroughProxy(t *testing.T, address string) {
 
 // startSynodBehindLink starts a cluster without TLS, whose nodes reach each other through one link.
 func startSynodBehindLink(t *testing.T) (*cluster, *forward.Wire) {
+	testenv.Soak(t)
 	x := &cluster{t: t, httpClient: new(http.Client)}
 	x.Cluster = &servers.Cluster{
 		Contender: servers.Contender{Name: "synod", Program: synodPath},
@@ -184,6 +183,11 @@ func (x *cluster) startProxy(file, config string, port int, command ...string) [
 		return err == nil && c.Close() == nil
 	})
 	return fronts
+}
+
+func (x *cluster) startNginx() []string {
+	return x.startProxy("nginx.conf", plainNginxConfig, firstPort+12,
+		"nginx", "-p", x.Dir, "-e", "stderr", "-c")
 }
 
 // A pythonClient is a running testdata/put.py.

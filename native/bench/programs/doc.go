@@ -1,7 +1,7 @@
 // Package programs contains only tests. They run programs that were written for etcd against a
-// three-node Synod cluster with TLS, while the leader is killed and all nodes are restarted. One
-// test sends writes through proxies while a node catches up, and another compares the h2spec
-// results of Synod and etcd.
+// three-node Synod cluster, while the leader is killed, all nodes are restarted, and a
+// backup is restored. One test sends writes through proxies while a node catches up, and another
+// compares the h2spec results of Synod and etcd.
 //
 //	make programs
 //

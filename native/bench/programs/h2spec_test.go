@@ -46,6 +46,10 @@ func h2spec(t *testing.T, tools string, c servers.Contender) map[string]bool {
 	// Clear the CA file, because h2spec has no client certificate and etcd requires one whenever a
 	// CA is configured.
 	x := startCluster(t, c, "--trusted-ca-file=")
+	if c.Name == "synod" {
+		x.restore(x.backup())
+	}
+
 	file := x.file("report.xml")
 	args := []string{"--host", "127.0.0.1", "--port", strconv.Itoa(firstPort + servers.Nodes),
 		"--tls", "--insecure", "--path", "/version", "--junit-report", file, "generic", "hpack"}

@@ -80,4 +80,7 @@ func TestHAProxyCarriesGRPCAndJSONOverTLS(t *testing.T) {
 		}
 	}
 	t.Logf("%d keys", len(w.names))
+
+	x.requireFollowsRestore(client)
+	eventually(t, "the JSON gateway", gateway)
 }

@@ -8,6 +8,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -84,6 +85,33 @@ func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
 	require.NoError(t, stop.Run())
 	eventually(t, "the failover", func() bool { return is(1, "primary") })
 	require.Equal(t, strconv.Itoa(rows), query(1, "select count(*) from written"))
+
+	x.requirePatroniFollowsRestore("http://" + api(1))
+	eventually(t, "the primary after the restore", func() bool { return is(1, "primary") })
+	query(1, "insert into written default values")
+	require.Equal(t, strconv.Itoa(rows+1), query(1, "select count(*) from written"))
+}
+
+// requirePatroniFollowsRestore restores the cluster under a running Patroni. Patroni caches its
+// settings by watching them, and changes them by comparing revisions.
+func (x *cluster) requirePatroniFollowsRestore(url string) {
+	await := func(method, body, want string) {
+		eventually(x.t, "the setting "+want, func() bool {
+			code, text := x.request(method, url+"/config", body)
+			return code == http.StatusOK && strings.Contains(text, want)
+		})
+	}
+	set := func(value string) {
+		await("PATCH", `{"note": "`+value+`"}`, value)
+		await("GET", "", value)
+	}
+
+	set("saved")
+	file := x.backup()
+	set("lost")
+	x.restore(file)
+	await("GET", "", "saved")
+	set("later")
 }
 
 func (x *cluster) addUsers() {
@@ -101,6 +129,7 @@ func (x *cluster) addUsers() {
 		must(c.UserGrantRole(ctx, name, name))
 	}
 	must(c.AuthEnable(ctx))
+	x.Password = "secret"
 }
 
 // worldWritableDir returns a temporary directory that other users can write to.
