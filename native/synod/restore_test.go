@@ -167,7 +167,7 @@ func TestRestoredDirectoryStoresPeerAddresses(t *testing.T) {
 	root.SetArgs([]string{"restore", etcdSnapshotPath(t), "--data-dir", dir, "--node", "3",
 		"--peers", "1=10.0.0.1:2380,3=10.0.0.3:2380"})
 	require.NoError(t, root.Execute())
-	require.Contains(t, out.String(), "synod member add 1\n")
+	require.Contains(t, out.String(), "synod member add 1 --wait 10m\n")
 	peers, join := node.KeptPeers(dir)
 	require.Equal(t, map[paxos.NodeID]string{1: "10.0.0.1:2380", 3: "10.0.0.3:2380"}, peers)
 	require.False(t, join)

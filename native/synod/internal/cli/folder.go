@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -22,6 +23,19 @@ const (
 	// overriddenAnnotation holds the place and the value of a setting that had no effect on a flag.
 	overriddenAnnotation = "overridden"
 )
+
+// The manual puts a node's folder here for the Debian service, which keeps its data elsewhere.
+const (
+	PackageFolder = "/etc/synod"
+	PackageData   = "/var/lib/synod"
+)
+
+// SameDirectory reports whether two paths lead to the same existing directory.
+func SameDirectory(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return cmp.Or(errA, errB) == nil && os.SameFile(first, second)
+}
 
 // IsFolder reports whether a value of --config names a folder.
 func IsFolder(config string) bool {

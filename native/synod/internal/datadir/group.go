@@ -98,7 +98,12 @@ data directories (do not restore them), with Config.Join and all nodes in Config
 Make each a voter:
 
     synod member add NODE --endpoint HOST:PORT --wait 10m
+
+Restore on one machine only, because each restore creates a separate cluster. If the new node meets
+another restored node or one of the old cluster before it has a second voter, it stops serving.
+In that case, stop the other node, and run this against the new one:
+
+    synod member keep %[3]d
 `, f.dir, held, f.nodeID, f.clusterName)
-	f.printRivalAdvice(c.OutOrStdout())
 	return nil
 }

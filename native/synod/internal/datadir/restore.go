@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -51,9 +49,11 @@ gzipped. Keys, leases, users and roles are preserved, and each lease starts agai
 The command prints any 'synod serve' flags that the data needs.
 
 The new cluster resumes at a revision that is taken from the clock, above all that the old cluster
-or an earlier restore has used. Its history is compacted there, so watchers reload their data, and
-fencing tokens keep rising. To migrate from etcd, or to read the history in a backup, keep the
-revision and the history with --bump-revision 0.
+or an earlier restore has used, so fencing tokens keep rising. Its history is compacted there, which
+ends all watches. Restart your applications afterwards, because not all of them reload their data.
+To migrate from etcd, or to read the history in a backup, keep the revision and the history with
+--bump-revision 0. If the cluster's revision has had 15 digits, but the file's has fewer, pass
+--bump-revision 100000000000000.
 
 Restore on one machine only. This differs from 'etcdutl snapshot restore', which you run on each
 machine with --initial-cluster. Every restore creates a separate cluster with a single voter, and
@@ -273,7 +273,7 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	for _, what := range held.LeftOut {
 		fmt.Fprintln(out, "not restored:", what)
 	}
-	f.printNextSteps(out, serveFlagsNeededByStore(out, s, held))
+	f.printNextSteps(out, c.Flags(), serveFlagsNeededByStore(out, s, held))
 	return nil
 }
 
@@ -361,7 +361,7 @@ func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, b *
 	if f.keepsRevisions {
 		return s, nil
 	}
-	fmt.Fprintf(out, "The data is that of revision %d. The revision was raised, so that watchers reload.\n",
+	fmt.Fprintf(out, "The data is that of revision %d. The revision was raised, and the history was compacted.\n",
 		last)
 	return s, nil
 }
@@ -383,64 +383,4 @@ func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Contex
 		return cli.BadInput(err)
 	}
 	return cli.Failed(err)
-}
-
-// printNextSteps prints the commands that start the new cluster.
-func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
-	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.nodeID,
-		f.clusterName, flags)
-	if cli.IsAdminFolder(f.config) { // `synod serve` refuses that folder
-		folder := fmt.Sprint("node-", f.nodeID)
-		if beside := filepath.Join(f.config, "..", folder); cli.IsFolder(beside) {
-			folder = beside
-		} else {
-			fmt.Fprintf(out, "\nBelow, replace %s with the path of that node's folder.\n", folder)
-		}
-		serve += " --config " + folder
-	} else if f.config != "" {
-		serve += " --config " + f.config
-	}
-
-	if f.maxSlotsInFlight != node.DefaultLimits().Window {
-		serve += fmt.Sprintf(" --window %d", f.maxSlotsInFlight)
-	}
-
-	also := "--peers, listeners and certificates"
-	if len(f.peerAddresses) > 0 {
-		also = "listeners and certificates"
-	}
-	if f.config != "" {
-		also = "anything that --config lacks"
-	}
-	fmt.Fprintf(out, "\nStart the first node, adding your usual flags for %s:\n\n    %s\n\n"+
-		"If this is not the node's usual data directory, first set the usual one aside and move\n"+
-		"this one into its place. Otherwise the node's next ordinary start uses the old data.\n\n"+
-		"Then start the other nodes with empty data directories (do not restore them).\n"+
-		"Unless a node's folder has a record in state/, start it\n"+
-		"with --join and all nodes in --peers. Otherwise it may create an empty cluster.\n"+
-		"On the administrator's machine, make each a voter:\n\n", also, serve)
-
-	others := 0
-	for _, id := range slices.Sorted(maps.Keys(f.peerAddresses)) {
-		if int(id) != f.nodeID {
-			fmt.Fprintf(out, "    synod member add %d\n", id)
-			others++
-		}
-	}
-	if others == 0 {
-		fmt.Fprintln(out, "    synod member add NODE")
-	}
-
-	f.printRivalAdvice(out)
-}
-
-// printRivalAdvice warns of the mistakes that leave two clusters with one name.
-func (f *restoreFlags) printRivalAdvice(out io.Writer) {
-	fmt.Fprintf(out, `
-Restore on one machine only, because each restore creates a separate cluster. If the new node meets
-another restored node or one of the old cluster before it has a second voter, it stops serving.
-In that case, stop the other node, and run this against the new one:
-
-    synod member keep %d
-`, f.nodeID)
 }

@@ -85,7 +85,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 		return err
 	}
 
-	f.printNextSteps(out, serveFlagsNeededByStore(out, state, new(snapfile.Contents)))
+	f.printNextSteps(out, c.Flags(), serveFlagsNeededByStore(out, state, new(snapfile.Contents)))
 	return nil
 }
 

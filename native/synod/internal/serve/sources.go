@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -56,7 +55,7 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 	if f.record != nil && f.record.exists {
 		return nil // the node cannot create a cluster, wherever its data was
 	}
-	return f.checkDataOfFolder(packageFolder, packageData)
+	return f.checkDataOfFolder(cli.PackageFolder, cli.PackageData)
 }
 
 // checkUnusedSettings points out a settings file in the working directory, or beside the data
@@ -89,12 +88,6 @@ func hasSettings(folder string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// The manual puts a node's folder here for the Debian service, which keeps its data elsewhere.
-const (
-	packageFolder = "/etc/synod"
-	packageData   = "/var/lib/synod"
-)
-
 // checkDataOfFolder refuses an empty data directory if the node's folder has already run with
 // another one. A start by hand, the service and a container each have their own, so after a switch
 // between them the node could create an empty cluster that has the old addresses and certificates.
@@ -105,7 +98,7 @@ func (f *serveFlags) checkDataOfFolder(serviceFolder, serviceData string) error 
 		return nil
 	}
 	others := []string{filepath.Join(f.folder, cli.FolderData)}
-	if sameDirectory(f.folder, serviceFolder) {
+	if cli.SameDirectory(f.folder, serviceFolder) {
 		others = append(others, serviceData)
 	}
 	for _, other := range others {
@@ -129,7 +122,7 @@ func canonical(value string) string {
 // checkServiceDirectory reports settings that the --data-dir of a systemd unit overrides. Obeying
 // them would switch directories in an upgrade, and the unit cannot write anywhere else.
 func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
-	if !sameDirectory(os.Getenv("STATE_DIRECTORY"), f.dataDir) {
+	if !cli.SameDirectory(os.Getenv("STATE_DIRECTORY"), f.dataDir) {
 		return nil
 	}
 
@@ -137,7 +130,7 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 		problem := fmt.Sprintf("%s sets the data directory %s, but this service always uses %s",
 			place, other, f.dataDir)
 		switch {
-		case sameDirectory(other, f.dataDir):
+		case cli.SameDirectory(other, f.dataDir):
 		case f.folder != "" && other == filepath.Join(f.folder, cli.FolderData) &&
 			holdsNoData(other):
 			// Every folder of `synod init` has this setting.
@@ -165,9 +158,3 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 
 // holdsNoData reports whether a directory is known to hold no data.
 func holdsNoData(dir string) bool { return datafile.HoldsData(dir) == datafile.No }
-
-func sameDirectory(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return cmp.Or(errA, errB) == nil && os.SameFile(first, second)
-}
