@@ -94,15 +94,22 @@ func TestWrongNodeStaysOutWithoutItsPeersAndAcrossRestarts(t *testing.T) {
 	r.eventually(func() bool { return len(r.files(3, datafile.Verdict)) == 0 })
 }
 
-func TestRollbackOfAFaultyDeployToTwoNodesBringsAllThreeBack(t *testing.T) {
+// The rollback changes results that a majority had acknowledged, just as a faulty deploy would.
+func TestRollbackOfAFaultyDeployToTwoNodesNeedsAcceptState(t *testing.T) {
 	t.Parallel()
 	r := divergedCluster(t, "wrong", "wrong", "")
 	r.awaitVerdict(3)
+	r.awaitServing(1, 2)
 	r.deploy(1, "")
-	r.awaitVerdict(2)
-	r.awaitServing(1, 3)
+	r.requireRefusedReplay(1)
+	r.awaitServing(2)
 	r.deploy(2, "")
+	r.requireRefusedReplay(1, 2)
+	require.ErrorContains(t, r.groups[1].Read(t.Context(), nil), "AcceptState")
+
+	r.eventually(func() bool { return r.groups[3].AcceptState(t.Context()) == nil })
 	r.awaitServing(1, 2, 3)
+	require.Equal(t, "2 at 1", r.do(1, "1"))
 }
 
 func TestAdviceForAGroupWithoutAMajorityLeadsToAWorkingGroup(t *testing.T) {

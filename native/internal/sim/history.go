@@ -203,7 +203,7 @@ func (w *World) checkStateHash(p *Process) {
 		w.Fail("equal states", "node %d has the wrong state after slot %d", p.ID(), s.Applied)
 	case p.refusesAsWrong():
 		w.Fail("equal states", "node %d has the right state, but refuses to serve it", p.ID())
-	case s.OtherStores != 0 && d.machine == nil:
+	case s.OtherStores != 0 && d.machine == nil && !w.hasLateFault:
 		w.Fail("equal states", "node %d reports that other nodes have a different state", p.ID())
 	}
 }

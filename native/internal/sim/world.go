@@ -51,6 +51,8 @@ type World struct {
 	randomEventsPausedUntil time.Duration // clients and faults pause during a scripted fault
 	lastOverloadAt          time.Duration // when the last overload began; 0 if there was none
 	logLines                []string      // of the nodes and faults, if Options.Trace is set
+
+	hasLateFault bool // see LateFault, whose early nodes differ from the others
 }
 
 // A scheduledEvent is a function that is scheduled to run at a virtual time, either in a process or

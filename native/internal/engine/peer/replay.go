@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/wire"
 )
 
 // savedResults describes the results that a node had computed up to a slot.
@@ -34,12 +35,13 @@ type Replay struct {
 	storage *storage.Storage
 	saved   savedResults
 
-	differs    atomic.Bool // any goroutine may read it
-	reproduced bool        // the replay has computed the saved results again
-	rebuilt    bool        // see base.Summary
-	finished   bool
-	trusted    bool
-	joining    bool // the node began without a state, and has met no agreeing majority
+	differs      atomic.Bool // any goroutine may read it
+	contradicted bool        // the current state comes from a replay that computed other results
+	reproduced   bool        // the replay has computed the saved results again
+	rebuilt      bool        // see base.Summary
+	finished     bool
+	trusted      bool
+	joining      bool // the node began without a state, and has met no agreeing majority
 
 	// unhashedFrom is the first of the differing results, if the state hash does not cover them.
 	// Only a peer's digests can then confirm them.
@@ -91,6 +93,7 @@ func (r *Replay) forgetUpTo(slot paxos.Slot) {
 	}
 	r.saved = savedResults{}
 	r.differs.Store(false)
+	r.contradicted = false
 	r.unhashedFrom = 0
 	r.trusted = true
 	r.storage.SideFiles.Set(datafile.Results, nil)
@@ -99,7 +102,7 @@ func (r *Replay) forgetUpTo(slot paxos.Slot) {
 // FinishReplay reaches the verdict, once the log has been replayed.
 func (hc *HashChecker) FinishReplay() {
 	r := &hc.Replay
-	contradicted := r.differs.Load()
+	r.contradicted = r.differs.Load()
 	// A machine on disk keeps the changed state, which leaves nothing to compare.
 	if r.saved.Changed && !r.reproduced {
 		r.differs.Store(true)
@@ -112,7 +115,7 @@ func (hc *HashChecker) FinishReplay() {
 
 	hc.cfg.Logger.Error(r.condition().String(), "slot", r.saved.Slot)
 	keepsChangedData := r.storage.Log.HasExternalState() && !r.rebuilt
-	if r.saved.Level == 0 && (contradicted || keepsChangedData) {
+	if r.saved.Level == 0 && (r.contradicted || keepsChangedData) {
 		r.unhashedFrom = max(r.saved.First, 1)
 		hc.Results.doubt(r.unhashedFrom)
 	}
@@ -143,16 +146,67 @@ func (hc *HashChecker) endSuspicionIfConfirmed() {
 		return
 	}
 
-	confirming := paxos.NodeSet(0)
-	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
-		if hc.comparedAt[id] >= hc.replayedSlot && hc.confirmsReplay(id) {
-			confirming = confirming.With(id)
-		}
+	confirming := hc.peersConfirmingReplay()
+	if confirming != 0 && !hc.earlierResultsStand() {
+		confirming = confirming.With(hc.cfg.Node)
 	}
-	if confirming != 0 && hc.isMajority(confirming.With(hc.cfg.Node)) {
+	if hc.isMajority(confirming) {
 		r.differs.Store(false)
 		hc.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
 	}
+}
+
+// earlierResultsStand reports whether this node had results before the restart that no majority has
+// rejected. Clients may have received those, so it has no vote for the new ones.
+func (hc *HashChecker) earlierResultsStand() bool {
+	return hc.Replay.saved.Slot != 0 && !hc.Diverged()
+}
+
+func (hc *HashChecker) peersConfirmingReplay() (out paxos.NodeSet) {
+	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
+		if hc.comparedAt[id] >= hc.replayedSlot && hc.confirmsReplay(id) {
+			out = out.With(id)
+		}
+	}
+	return out
+}
+
+// peersAgainstEarlierResults returns the peers that contradict this node's earlier results, as its
+// own replay does. They probably run the same faulty code, and were deployed before it mattered.
+func (hc *HashChecker) peersAgainstEarlierResults() paxos.NodeSet {
+	r := &hc.Replay
+	if !r.differs.Load() || !r.contradicted || !hc.earlierResultsStand() {
+		return 0
+	}
+	return hc.peersConfirmingReplay()
+}
+
+// sendObjections tells each peer whether it contradicts this node's earlier results. Without them,
+// a node that has not been outvoted yet would find no majority against it, and keep serving.
+func (hc *HashChecker) sendObjections() {
+	if !hc.Replay.differs.Load() {
+		return
+	}
+	p := hc.peers
+	against := hc.peersAgainstEarlierResults()
+	peers := hc.connected &^ p.excludedPeers
+	for id := peers.Next(0); id != paxos.NoNode; id = peers.Next(id + 1) {
+		var upTo paxos.Slot
+		if against.Has(id) {
+			upTo = hc.Replay.saved.Slot
+		}
+		p.Send(id, wire.Bulk, frame.AppendNote(p.buf[:0], p.clusterTag, objectionNote(upTo)))
+	}
+}
+
+// objectingPeers returns the suspect peers whose earlier results this node contradicts.
+func (hc *HashChecker) objectingPeers() (out paxos.NodeSet) {
+	for id := hc.connected.Next(0); id != paxos.NoNode; id = hc.connected.Next(id + 1) {
+		if hc.peerReports[id].Suspect() && hc.Results.objection(id) != 0 {
+			out = out.With(id)
+		}
+	}
+	return out
 }
 
 // confirmsReplay reports whether a peer whose hash matches has the results of this node's replay.

@@ -19,6 +19,7 @@ const (
 
 	initialStateNoteFormat  = 2
 	acceptsStatesNoteFormat = 3
+	objectionNoteFormat     = 4
 )
 
 // Results finds the slot in which two machines first returned different results. Each node sends
@@ -31,6 +32,8 @@ const (
 // the first digest (8), and a digest for each slot from there on (4), which is 0 if there was no
 // result. A note of format 2 holds only the sender's InitialDigest (4). One of format 3 holds
 // nothing else, and tells release 0.13 that the sender can execute the entries that accept a state.
+// One of format 4 holds a slot (8) up to which the receiver contradicts the results that the sender
+// had before its restart, or 0.
 type Results struct {
 	// InitialDigest describes the state with which this process has started a new data directory,
 	// or is 0. Equal states may have different digests, so a difference must remain a warning.
@@ -53,6 +56,7 @@ type digestComparison struct {
 	processID                         uint64
 	firstUnsentSlot                   paxos.Slot
 	ownMismatchSlot, peerMismatchSlot paxos.Slot // the first that each side has seen, or 0
+	objectsUpTo                       paxos.Slot // from the peer's last note of format 4
 	initialStatesDiffer               bool
 
 	// quietSends counts the calls of Send without a new digest since the last handshake, and
@@ -145,6 +149,19 @@ func (r *Results) confirms(id paxos.NodeID, last paxos.Slot) bool {
 	return confirmed != 0 && r.doubtFrom+confirmed > last
 }
 
+func objectionNote(upTo paxos.Slot) []byte {
+	return binary.LittleEndian.AppendUint64([]byte{objectionNoteFormat}, uint64(upTo))
+}
+
+// objection returns the slot up to which this node contradicts a peer's earlier results, or 0.
+func (r *Results) objection(id paxos.NodeID) paxos.Slot {
+	slot := r.peerComparisons[id].objectsUpTo
+	if slot < r.acceptedAt { // the peer has not reached the accepted state yet
+		return 0
+	}
+	return slot
+}
+
 // None reports whether this process has computed no result yet.
 func (r *Results) None() bool { return r.digests == nil }
 
@@ -228,6 +245,9 @@ func (r *Results) OnNote(from paxos.NodeID, note []byte) {
 		r.logger.Warn(r.initialStateWarning(from).String())
 	}
 
+	if len(note) == 1+8 && note[0] == objectionNoteFormat {
+		c.objectsUpTo = paxos.Slot(le.Uint64(note[1:]))
+	}
 	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
 	}

@@ -90,9 +90,12 @@ func (v *verdict) save() {
 // to most nodes, so a node that is out of service still counts in the comparisons.
 func (hc *HashChecker) updateVerdict() {
 	v := &hc.verdict
+	objecting := hc.objectingPeers()
 	switch {
 	case hc.outvoted().Has(hc.cfg.Node):
 		hc.recordVerdict(hc.agreeingMajority())
+	case objecting != 0 && hc.isMajority(objecting|hc.differingPeers):
+		hc.recordVerdict(objecting | hc.differingPeers)
 	case !hc.Diverged():
 	case hc.matchesMajoritySince(v.Slot):
 		v.inForce.Store(false)
@@ -112,7 +115,7 @@ func (hc *HashChecker) recordVerdict(majority paxos.NodeSet) {
 	slot := paxos.Slot(0)
 	sameHashes := true
 	for id := majority.Next(0); id != paxos.NoNode; id = majority.Next(id + 1) {
-		slot = max(slot, hc.comparedAt[id])
+		slot = max(slot, hc.comparedAt[id], hc.Results.objection(id))
 		h := &hc.peerReports[id]
 		sameHashes = sameHashes && h.Slot == first.Slot && h.Hash == first.Hash
 	}

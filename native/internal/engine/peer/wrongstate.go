@@ -81,7 +81,7 @@ func (hc *HashChecker) deferToSoundPeers() {
 	var sound paxos.NodeSet
 	switch {
 	case hc.suspect():
-		sound = hc.peersThatSendHashes()
+		sound = hc.peersThatSendHashes() &^ hc.peersAgainstEarlierResults()
 	case hc.Diverged():
 		sound = cmp.Or(hc.agreeingMajority(), hc.verdict.Majority) & hc.differingPeers
 	}
