@@ -212,10 +212,6 @@ func TestStateThatCannotBeRestoredIsNotAccepted(t *testing.T) {
 	for name, restore := range map[string]func(*pickyWallet) error{
 		"error": func(*pickyWallet) error { return errors.New("secret") },
 		"panic": func(*pickyWallet) error { panic("secret") },
-		"loss": func(w *pickyWallet) error {
-			w.balance = 0
-			return nil
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newMemCluster(t, 1)
@@ -235,6 +231,25 @@ func TestStateThatCannotBeRestoredIsNotAccepted(t *testing.T) {
 			require.Equal(t, "70", r.do(1, "0"))
 		})
 	}
+}
+
+func TestNodeRefusesIfItsTrialLosesAValueAndNothingIsAccepted(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	for node := 1; node <= 2; node++ {
+		r.mustOpen(node, &renamedWallet{property: "a"})
+	}
+	r.mustOpen(3, &pickyWallet{renamedWallet{property: "a"}, 0, func(w *pickyWallet) error {
+		if w.balance != 0 {
+			w.balance = 0
+			r.do(1, "0") // this ends the transfer
+		}
+		return nil
+	}})
+	r.do(3, "70")
+	require.ErrorIs(t, r.groups[3].AcceptState(t.Context()), ErrBusy)
+	r.requireRefusal(base.ErrRestoreLostData, 3)
+	require.Equal(t, "70", r.do(1, "0"))
 }
 
 func TestAcceptStateFailsIfTheNodeStillRefuses(t *testing.T) {

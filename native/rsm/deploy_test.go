@@ -117,7 +117,7 @@ func TestAddedPropertyIsNoDifference(t *testing.T) {
 	})
 }
 
-func TestRollbackOfAnAddedPropertyNeedsOneAcceptState(t *testing.T) {
+func TestRollbackOfAnAddedPropertyServes(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 1)
 	r.mustOpen(1, &renamedWallet{property: "a", extra: map[string]int{"new": 5}})
@@ -126,16 +126,50 @@ func TestRollbackOfAnAddedPropertyNeedsOneAcceptState(t *testing.T) {
 	r.stop(1)
 
 	r.mustOpen(1, &renamedWallet{property: "a"})
-	r.requireRefusal(base.ErrRestoreLostData, 1)
+	require.NoError(t, r.groups[1].Read(t.Context(), nil))
+	require.Equal(t, "70", r.do(1, "0"))
+	require.Empty(t, r.healthMessages(1))
+}
+
+func TestValueThatRestoreEmptiesOnPurposeCanBeAccepted(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	restartAll := func() {
+		for node := 1; node <= 3; node++ {
+			if r.groups[node] != nil {
+				r.stop(node)
+			}
+			r.mustOpen(node, newCountingWallet())
+		}
+	}
+	restartAll()
+	for node := 1; node <= 3; node++ {
+		r.do(node, "20")
+		require.NoError(t, r.groups[node].Snapshot(t.Context()))
+	}
+	r.do(1, "10") // the replay fills the value again
+	restartAll()
+	r.requireRefusal(base.ErrRestoreLostData, 1, 2, 3)
+
 	require.NoError(t, r.groups[1].AcceptState(t.Context()))
-	require.Equal(t, "70", r.do(1, "0"))
-	r.stop(1)
-	r.mustOpen(1, &renamedWallet{property: "a"})
-	require.Equal(t, "70", r.do(1, "0"))
+	for range 2 {
+		r.awaitServing(1, 2, 3)
+		require.Equal(t, "70", r.do(2, "0"))
+		restartAll()
+	}
 }
 
 // A countingWallet saves the number of its commands, which Restore resets on purpose.
 type countingWallet struct{ renamedWallet }
+
+func newCountingWallet() *countingWallet {
+	return &countingWallet{renamedWallet{property: "a", extra: map[string]int{"commands": 0}}}
+}
+
+func (w *countingWallet) Restore(r io.Reader) error {
+	w.extra = map[string]int{"commands": 0}
+	return w.renamedWallet.Restore(r)
+}
 
 func (w *countingWallet) Apply(slot uint64, command []byte) []byte {
 	w.extra = map[string]int{"commands": w.extra["commands"] + 1}
@@ -169,14 +203,14 @@ func (r memCluster) clearMustRoundTrip(node int) {
 func TestResetValueIsOnlyReportedAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 1)
-	r.mustOpen(1, &countingWallet{renamedWallet{property: "a"}})
+	r.mustOpen(1, newCountingWallet())
 	r.do(1, "70")
 	require.NoError(t, r.groups[1].Snapshot(t.Context()))
 	r.stop(1)
 	r.clearMustRoundTrip(1)
 
 	for range 3 {
-		r.mustOpen(1, &countingWallet{renamedWallet{property: "a"}})
+		r.mustOpen(1, newCountingWallet())
 		require.Equal(t, "70", r.do(1, "0"))
 		r.awaitTrouble(1, "lacks data of the snapshot")
 		require.NoError(t, r.groups[1].Snapshot(t.Context()))

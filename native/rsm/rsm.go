@@ -195,8 +195,9 @@ func (g *Group) Snapshot(ctx context.Context) error {
 // results. All nodes must run code that can restore this node's snapshot, which travels through the
 // log. It may have up to 256 MiB, or the error is [ErrTooLarge].
 //
-// A machine in memory first restores its own snapshot. If that fails or loses a value, nothing is
-// accepted, the error is [ErrInvalid], and this node serves no clients until it restarts.
+// A machine in memory first restores its own snapshot. If that fails, nothing is accepted, the
+// error is [ErrInvalid], and this node serves no clients until it restarts. If it only loses a
+// value, the state is accepted without that value.
 //
 // The error is [ErrBusy] if a command was applied meanwhile. After [ErrUnknownOutcome], call it
 // again.

@@ -23,7 +23,9 @@ const (
 )
 
 const restoreOrAccept = "deploy code that restores the value that the log names, such as the code that wrote the snapshot. " +
-	"If the loss is intended, as after a removal or a rollback, leave the value out of `Snapshot` on all nodes, and call `Group.AcceptState` on one"
+	"If the loss is intended, as when a deploy removes one field and adds another, run the same code on all nodes, and call `Group.AcceptState` on one. " +
+	"If `Restore` empties the value on purpose, also leave it out of `Snapshot`"
 
 const rollBack = "roll back the code of your machine for package rsm, which loses nothing, and put the change behind a new version. " +
-	`To keep this node's state instead, see "Accepting a state" in the manual`
+	"To keep the new results, as after the rollback of a faulty deploy that had reached two of three nodes, " +
+	"run the same code on all nodes, and call `Group.AcceptState` on one"

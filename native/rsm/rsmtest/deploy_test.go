@@ -30,10 +30,14 @@ type booth struct {
 	takings int
 }
 
+// rareBuyer begins the name of a buyer to whom a rare rule applies.
+const rareBuyer = "rare "
+
 func (b *booth) Apply(_ uint64, buyer []byte) []byte {
 	b.seats[string(buyer)] = len(b.seats) + 1
 	b.takings += 10
-	if b.change == "changed rule" {
+	isRare := bytes.HasPrefix(buyer, []byte(rareBuyer))
+	if b.change == "changed rule" || (b.change == "rare rule" && isRare) {
 		b.takings++
 	}
 	return fmt.Append(nil, len(b.seats), b.takings)
@@ -52,7 +56,7 @@ func (b *booth) Snapshot() io.WriterTo {
 	case "omitted field":
 		delete(saved, "takings")
 	case "added field":
-		saved["refunds"] = 0
+		saved["refunds"] = len(b.seats) % 3 // the rollback drops it, whether it is empty or not
 	}
 	data, _ := json.Marshal(saved)
 	return bytes.NewReader(data)
@@ -67,7 +71,7 @@ func (b *booth) Restore(r io.Reader) error {
 	b.takings = 0
 	// Like package json, this code ignores a missing property.
 	_ = json.Unmarshal(saved[b.seatsProperty()], &b.seats)
-	if b.change != "omitted field" {
+	if b.change != "omitted field" && b.change != "forgetful Restore" {
 		_ = json.Unmarshal(saved["takings"], &b.takings)
 	}
 	if b.change == "bad Restore" {
@@ -139,8 +143,16 @@ func (s *boothService) check(seats, takings, atLeast int) {
 }
 
 func (s *boothService) Write(ctx context.Context, p *sim.Process, _ int) error {
+	return s.buy(ctx, p, "")
+}
+
+func (s *boothService) UseChangedRule(ctx context.Context, p *sim.Process) error {
+	return s.buy(ctx, p, rareBuyer)
+}
+
+func (s *boothService) buy(ctx context.Context, p *sim.Process, prefix string) error {
 	s.buyers++
-	buyer, atLeast := fmt.Append(nil, s.buyers), s.highestSeat+1
+	buyer, atLeast := fmt.Append(nil, prefix, s.buyers), s.highestSeat+1
 	if err := p.Node.(boothNode).adapter.Admit(ctx, p.Engine, buyer); err != nil {
 		return err
 	}
@@ -200,15 +212,17 @@ func eachSeed(t *testing.T, run func(seed uint64, s *boothService) *sim.Result) 
 }
 
 func TestFaultyDeployGivesNoWrongResultAndItsRollbackRestoresService(t *testing.T) {
-	for _, change := range []string{"renamed field", "changed rule", "omitted field", "bad Restore"} {
+	for _, change := range []string{
+		"renamed field", "changed rule", "omitted field", "bad Restore", "forgetful Restore",
+	} {
 		for _, deploy := range []sim.FaultyDeploy{
 			{},
 			{Rolling: true},
 			{AfterSnapshot: true},
 			{Rolling: true, AfterSnapshot: true},
 		} {
-			// A rule contradicts nothing if no command is replayed under it.
-			if change == "changed rule" && deploy.AfterSnapshot {
+			// The other changes contradict nothing unless a command is replayed.
+			if deploy.AfterSnapshot && change != "renamed field" && change != "forgetful Restore" {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s %+v", change, deploy), func(t *testing.T) {
@@ -221,6 +235,25 @@ func TestFaultyDeployGivesNoWrongResultAndItsRollbackRestoresService(t *testing.
 				})
 			})
 		}
+	}
+}
+
+func TestRuleFirstUsedDuringADeployDoesNotOutvoteTheSoundNodes(t *testing.T) {
+	for _, fault := range []sim.LateFault{
+		{Nodes: 3},
+		{Nodes: 3, Hurried: true},
+		{Nodes: 5},
+		{Nodes: 5, Hurried: true},
+	} {
+		t.Run(fmt.Sprintf("%+v", fault), func(t *testing.T) {
+			eachSeed(t, func(seed uint64, s *boothService) *sim.Result {
+				return fault.Run(seed, sim.Options{}, func(w *sim.World) sim.Deployer {
+					s.world = w
+					s.change = "rare rule"
+					return s
+				})
+			})
+		})
 	}
 }
 

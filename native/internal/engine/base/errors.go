@@ -16,11 +16,15 @@ var (
 	ErrNotReady       error = unavailableError("not ready: this node has not caught up with its cluster yet")
 	ErrAstray         error = unavailableError("this node's state differs from the majority's: ask another node")
 	ErrReplayChanged  error = unavailableError(
-		"this node serves no clients, because its results differ after a restart: " + rollBackOrAccept)
+		"this node serves no clients, because its results differ after a restart: " +
+			"ask another node, and roll this one's code back. " +
+			"To keep the new results, as after the rollback of a faulty deploy that had reached two of three nodes, " +
+			"run the same code on all nodes, and call Group.AcceptState on one")
 	ErrRestoreLostData error = unavailableError(
 		"this node serves no clients, because its Restore has lost data of a snapshot: " +
-			"ask another node, and deploy code that restores that data, such as the code that wrote it. " +
-			"If the loss is intended, as after a removal or a rollback, leave the value out of Snapshot, and call Group.AcceptState")
+			"ask another node, and deploy code that restores the value that the log names, such as the code that wrote it. " +
+			"If the loss is intended, as when a deploy removes one field and adds another, run the same code on all nodes, and call Group.AcceptState on one. " +
+			"If Restore empties the value on purpose, also leave it out of Snapshot")
 	ErrRemoved error = unavailableError(
 		"this node was removed from the cluster and serves no clients: shut it down, or run `synod member add` against another node to let it rejoin")
 	ErrRival error = unavailableError(
@@ -33,8 +37,6 @@ var (
 	ErrStopped          = errors.New("the node has stopped")
 	ErrOlderNode        = errors.New("all nodes must run a version that supports this feature")
 )
-
-const rollBackOrAccept = "ask another node, and roll this one's code back, or accept its state with Group.AcceptState"
 
 // ErrOutvoted is ErrAstray with the remedy for a user's machine.
 var ErrOutvoted = fmt.Errorf(

@@ -53,7 +53,7 @@ var errAcceptInterrupted = fmt.Errorf(
 
 // ErrNotRestorable reports that the user's machine has failed to restore the state to accept.
 var ErrNotRestorable = errors.New(
-	"this node's Restore rejects the state of AcceptState, or loses a value of it: " +
+	"this node's Restore rejects the state of AcceptState: " +
 		"see the log, correct Restore or Snapshot, and restart this node, which serves no clients until then")
 
 // Accept implements rsm.Group.AcceptState. maxBytes is the cluster's size limit for an entry.
@@ -68,11 +68,8 @@ func (m *Machine) Accept(ctx context.Context, n *engine.Node, maxBytes int) erro
 	var viewErr error
 	err = Guard(func() {
 		m.ownTransfer = paxos.Slot(le.Uint64(id))
-		_, viewErr = m.userView().WriteTo(snapshot)
-		if viewErr == nil && !snapshot.overflowed && !m.tryRestore(snapshot.data) {
-			n.LogRestoreLoss()
-			viewErr = ErrNotRestorable
-		}
+		viewErr = m.writeAcceptableState(snapshot)
+		n.LogRestoreLoss()
 	}, func(read func()) error { return n.ReadStale(ctx, read) })
 	if snapshot.overflowed {
 		return fmt.Errorf("%w: a state of more than %d bytes cannot be accepted: "+
@@ -104,26 +101,42 @@ func (m *Machine) Accept(ctx context.Context, n *engine.Node, maxBytes int) erro
 	return nil
 }
 
-// tryRestore reports whether the machine can restore its own snapshot, which every node will have
-// to do at every start once it is in the log. A failure may have damaged the machine, so the node
-// then refuses until a restart has rebuilt its state.
-func (m *Machine) tryRestore(snapshot []byte) (ok bool) {
-	// A failure would destroy the only copy of a database, which this node never has to restore.
-	if m.diskMachine != nil {
-		return true
+// writeAcceptableState writes a snapshot that the machine has shown it can restore, which every
+// node will have to do at every start once it is in the log.
+func (m *Machine) writeAcceptableState(w *limitedBuffer) error {
+	_, err := m.userView().WriteTo(w)
+	// A failed trial would destroy the only copy of a database, which this node never has to restore.
+	if err != nil || m.diskMachine != nil {
+		return err
 	}
 
+	lost, ok := m.tryRestore(w.data)
+	if !ok {
+		return ErrNotRestorable
+	}
+	if lost == "" {
+		return nil
+	}
+
+	// The operator accepts the loss, so the nodes get the state without that value, and have nothing
+	// to lose. Until that entry is chosen, this machine lacks data that its peers have.
+	m.loss.Store(&base.RestoreLoss{Detail: describeLoss(lost), Refuses: true})
+	w.data = nil
+	_, err = m.userView().WriteTo(w)
+	return err
+}
+
+// tryRestore is restoreAndCheck for the machine's own snapshot. A failure may have damaged the
+// machine, so the node then refuses until a restart has rebuilt its state.
+func (m *Machine) tryRestore(snapshot []byte) (lost string, ok bool) {
 	var err error
 	defer func() {
 		if !ok {
 			m.refuseAfterRestore(cmp.Or(err, fmt.Errorf("it panicked: %v", recover())))
 		}
 	}()
-	lost, err := m.restoreAndCheck(&errorTrackingReader{Reader: bytes.NewReader(snapshot)}, false)
-	if lost != "" {
-		err = errors.New(describeLoss(lost))
-	}
-	return err == nil
+	lost, err = m.restoreAndCheck(&errorTrackingReader{Reader: bytes.NewReader(snapshot)})
+	return lost, err == nil
 }
 
 // refuseAfterRestore takes the machine out of service until the process restarts.
@@ -192,7 +205,7 @@ func (m *Machine) restoreAccepted(slot paxos.Slot, state incomingState) {
 		return
 	}
 	err := m.replaceUserData(true, func() (string, error) {
-		return m.restoreAndCheck(&errorTrackingReader{Reader: bytes.NewReader(state.data)}, false)
+		return m.restoreAndCheck(&errorTrackingReader{Reader: bytes.NewReader(state.data)})
 	})
 	if err != nil {
 		m.refuseAfterRestore(err)

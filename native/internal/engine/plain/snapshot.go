@@ -109,8 +109,8 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, image *base.Image, r io.Reade
 	return m.replaceUserData(m.MustRoundTrip(), func() (lost string, err error) {
 		checked := &errorTrackingReader{Reader: r}
 		if !unused || !m.beginsAs(checked, newerCode) {
-			lost, err = m.restoreAndCheck(checked, unused)
-			// Only a new machine gets the whole check.
+			lost, err = m.restoreAndCheck(checked)
+			// Only a new machine shows what a restart would lose.
 			if unused && lost == "" {
 				m.unproven.Store(false)
 			}
