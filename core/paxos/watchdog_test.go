@@ -233,7 +233,6 @@ func TestLoneDoubtKeepsTheLeaderKnownAndInOffice(t *testing.T) {
 func TestRecordingWithDoubtsReplaysFromAnyStartingPoint(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	w.recording = true
-	w.newestRules = 0b111
 	w.restartEmpty()
 	old := w.awaitLeader()
 	followers := w.otherNodes(old)
