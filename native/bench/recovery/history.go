@@ -55,9 +55,9 @@ type history struct {
 	lastRevision         int64
 }
 
-// longestPause returns the longest time without an acknowledged write between from and to. A pause
-// that has already begun at from counts in full.
-func (h *history) longestPause(from, to time.Time) (pause time.Duration) {
+// longestPause returns the longest time without an acknowledged write between from and to, and when
+// it began. A pause that has already begun at from counts in full.
+func (h *history) longestPause(from, to time.Time) (pause time.Duration, began time.Time) {
 	acks := []time.Time{to}
 	for _, r := range h.requests {
 		if r.isAckedWrite() && r.end.Before(to) {
@@ -67,12 +67,13 @@ func (h *history) longestPause(from, to time.Time) (pause time.Duration) {
 	slices.SortFunc(acks, time.Time.Compare)
 	last := from
 	for _, t := range acks {
-		if t.After(from) {
-			pause = max(pause, t.Sub(last))
+		if t.After(from) && t.Sub(last) > pause {
+			pause = t.Sub(last)
+			began = last
 		}
 		last = t
 	}
-	return pause
+	return pause, began
 }
 
 // countRequests adds the requests to t. The node victim failed at the time fault.

@@ -59,8 +59,13 @@ func TestEventCountsFindSilenceGapsAndRepeats(t *testing.T) {
 func TestPauseIncludesBothEndsOfTheInterval(t *testing.T) {
 	h := history{requests: []request{put(0, change{}, nil), put(10, change{}, nil),
 		put(12, change{}, context.DeadlineExceeded), put(14, change{}, nil)}}
-	require.Equal(t, 4*time.Second, h.longestPause(second(11), second(15)))
-	require.Equal(t, 5500*time.Millisecond, h.longestPause(second(11), second(20)))
+	pause, began := h.longestPause(second(11), second(15))
+	require.Equal(t, 4*time.Second, pause)
+	require.Equal(t, h.requests[1].end, began)
+
+	pause, began = h.longestPause(second(11), second(20))
+	require.Equal(t, 5500*time.Millisecond, pause)
+	require.Equal(t, h.requests[3].end, began)
 }
 
 func TestLatenciesCoverTheOtherNodesAndCountFailuresAsTimeouts(t *testing.T) {

@@ -150,7 +150,7 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 		if err != nil {
 			return nil, err
 		}
-		pause := h.longestPause(began, stopped)
+		pause, pausedAt := h.longestPause(began, stopped)
 		t.locks += len(w.locks)
 		t.lostLocks += lost
 		t.watches += len(h.watches)
@@ -158,8 +158,11 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 		h.countRequests(t, r.victims[0], began)
 		t.normal.add(h, r.victims[0], began.Add(-baselineTime), began)
 		t.adapted.add(h, r.victims[0], began.Add(adaptationTime), began.Add(r.row.length))
-		r.details += fmt.Sprintf("  writes paused for %v\n%s", pause.Round(time.Millisecond),
-			listErrors("Go", h.requests)+listErrors("plain", h.plainRequests))
+		// A pause that begins long after the fault has another cause, such as a stalled disk.
+		r.details += fmt.Sprintf("  writes paused for %v, from %v after the fault began at %s\n",
+			pause.Round(time.Millisecond), pausedAt.Sub(began).Round(time.Millisecond),
+			began.Format("15:04:05.000"))
+		r.details += listErrors("Go", h.requests) + listErrors("plain", h.plainRequests)
 	}
 
 	missed := t.missedEvents
