@@ -32,9 +32,12 @@
 //
 // A broken connection is redialed with a backoff that starts at 50 ms and doubles up to 2 s, or up
 // to 400 ms while the peer is unreachable. Each pause is chosen at random between half and all of
-// the current backoff. A connection that lasted less than 2 s counts as a failed attempt. Only
-// unexpected events are logged as warnings: a refusal (once), a connection that breaks without a
-// close frame, and a peer that stays unreachable for ten seconds.
+// the current backoff. A connection that lasted less than 2 s counts as a failed attempt. For the
+// first connection, the backoff starts at 2 ms instead, so that a crash is noticed at once. That
+// happens up to five times in a row, and then once in 2 s.
+//
+// Only unexpected events are logged as warnings: a refusal (once), a connection that breaks without
+// a close frame, and a peer that stays unreachable for ten seconds.
 //
 // A witness is not a peer: it never dials, and it sleeps while idle. [Witness] maintains the
 // connections to it, with a shared secret instead of the handshake and TLS instead of the checksum.

@@ -34,6 +34,9 @@ const (
 	// firstRedialPause follows the end of a heartbeat connection. It is short, because a refusal of
 	// the next dial is the evidence that lets followers replace a crashed leader.
 	firstRedialPause = 2 * time.Millisecond
+	// maxQuickRedials is how many short-lived connections in a row are followed by that pause. Both
+	// ends repeat their handshakes at times, and a crash just after that must be noticed too.
+	maxQuickRedials = 5
 
 	minDialBackoff = 50 * time.Millisecond
 	maxDialBackoff = 2 * time.Second
