@@ -50,10 +50,11 @@ func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
 		code, _ := x.request("GET", "http://"+api(i)+"/"+role, "")
 		return code == http.StatusOK
 	}
-	query := func(i int, sql string) string {
-		return run(t, bin+"/psql", "-h", "127.0.0.1", "-p", strconv.Itoa(firstPort+12+i), "-U",
-			"postgres", "-Atqc", sql)
+	psql := func(i int, sql string) []string {
+		port := strconv.Itoa(firstPort + 12 + i)
+		return []string{"-h", "127.0.0.1", "-p", port, "-U", "postgres", "-Atqc", sql}
 	}
+	query := func(i int, sql string) string { return run(t, bin+"/psql", psql(i, sql)...) }
 	var agents [2]*exec.Cmd
 	for i, role := range []string{"primary", "replica"} {
 		config := filepath.Join(dir, role+".yaml")
@@ -87,9 +88,13 @@ func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
 	require.Equal(t, strconv.Itoa(rows), query(1, "select count(*) from written"))
 
 	x.requirePatroniFollowsRestore("http://" + api(1))
-	eventually(t, "the primary after the restore", func() bool { return is(1, "primary") })
-	query(1, "insert into written default values")
-	require.Equal(t, strconv.Itoa(rows+1), query(1, "select count(*) from written"))
+
+	// A restore is an outage, and ends all logins, so Patroni may demote the primary for a moment.
+	const writeAndCount = "with w as (update written set n = n returning n) select count(*) from w"
+	eventually(t, "a writable primary with all rows", func() bool {
+		out, _ := exec.Command(bin+"/psql", psql(1, writeAndCount)...).Output()
+		return string(out) == fmt.Sprintln(rows) && is(1, "primary")
+	})
 }
 
 // requirePatroniFollowsRestore restores the cluster under a running Patroni. Patroni caches its
