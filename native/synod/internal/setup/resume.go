@@ -89,7 +89,7 @@ func (p *plan) resume(hosts []string, isSet func(flag string) bool) bool {
 }
 
 // belongsToAnotherRun reports whether a node's certificate or folder cannot come from the
-// interrupted run. Releases up to 0.11 ignore the note, and may have used the number since.
+// interrupted run. `synod cert` ignores the note, and may have used or revoked the number since.
 func (p *plan) belongsToAnotherRun(m member) bool {
 	cert := m.CertIn(p.Admin)
 	if exists(cert) {

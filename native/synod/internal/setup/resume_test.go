@@ -58,10 +58,23 @@ func TestRepeatedAddKeepsItsNumberUnlessAnotherNodeHasIt(t *testing.T) {
 	require.NoError(t, runInit("--add d"))
 	require.NoDirExists(t, "node-5")
 
-	// Release 0.11 ignores the note, and gives the number to another host.
+	// The note is out of date if another host has been given its number since.
 	enterNewCluster(t)
 	require.NoError(t, runInit("--add e"))
 	testenv.WriteFile(t, runNoteName, note)
 	require.NoError(t, runInit("--add d"))
 	require.Contains(t, settingsOf(t, "admin")["peers"], "4=e:2380,5=d:2380")
+}
+
+func TestRepeatedAddTakesANewNumberIfItsCertificateWasRevoked(t *testing.T) {
+	enterNewCluster(t)
+	settings := testenv.ReadFile(t, "admin/synod.yaml")
+	runUnreported(t, "--add d")
+	// The run was interrupted before it wrote the folder.
+	testenv.WriteFile(t, "admin/synod.yaml", settings)
+	require.NoError(t, os.RemoveAll("node-4"))
+	runCert(t, "revoke admin/node-4.crt")
+
+	require.NoError(t, runInit("--add d"))
+	require.Contains(t, settingsOf(t, "admin")["peers"], "5=d:2380")
 }
