@@ -6,7 +6,7 @@ import "github.com/synodlab/synod/core/paxos"
 // that level in a new or restored cluster, and in one that an early release has created. Every
 // admitted peer supports the level, so the command need not wait for a voter that is down.
 type baseLevelRise struct {
-	proposeAt paxos.Time // the earliest time for the next attempt; 0 until a leader is known
+	proposeAt paxos.Time // the earliest time for the next attempt; 0 until this node leads
 	// backlogEnd is the last slot that was known to be chosen then. One of the slots up to it may
 	// raise the level.
 	backlogEnd paxos.Slot
@@ -19,25 +19,20 @@ func (l *eventLoop) raiseToBaseLevel(now paxos.Time) (rising bool) {
 	if l.applyQueue.Summary.Level >= level {
 		return false
 	}
-	if l.replica.LiveLeader() == paxos.NoNode {
+	// One command is enough, so only the leader proposes it.
+	if l.replica.Role() != paxos.Leader {
 		return true
 	}
 
 	rise := &l.baseLevelRise
-	pause := 2 * paxos.Time(l.cfg.Beat)
 	if rise.proposeAt == 0 {
 		rise.proposeAt = now
 		rise.backlogEnd = l.lastKnownChosenSlot()
-		// One command is enough, so a follower waits for the leader's. It cannot rely on that
-		// command, because a leader of release 0.12 keeps a low level.
-		if l.replica.Role() != paxos.Leader {
-			rise.proposeAt += pause
-		}
 	}
 
 	caughtUp := l.applyQueue.Applied >= rise.backlogEnd
 	if now >= rise.proposeAt && caughtUp && l.proposals.InternalIdle() {
-		rise.proposeAt = now + pause
+		rise.proposeAt = now + 2*paxos.Time(l.cfg.Beat)
 		l.proposals.AddForAnyLeader(l.cfg.Codec.LevelCommand(level))
 	}
 	return true
