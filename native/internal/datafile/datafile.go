@@ -67,7 +67,7 @@ const (
 	IncomingSnapshot = "snapshot.part"
 	// Probe exists only during a test of the file system.
 	Probe = "probe"
-	// NewPlaceholder is written by a restore, which then renames it to Manifest.
+	// NewPlaceholder may be left by an interrupted restore of release 0.13 or earlier.
 	NewPlaceholder = "synod-placeholder.new"
 	// Salvaged was left by the repairs of release 0.3.
 	Salvaged = "SALVAGED"

@@ -225,8 +225,6 @@ func requireNoPartialStore(t *testing.T, dir, step string) {
 		return
 	}
 
-	require.FileExists(t, filepath.Join(dir, datafile.Manifest),
-		"%s: release 0.11 would serve an empty store", step)
 	_, err := node.Open(nodeConfig(dir, buffered))
 	require.ErrorIs(t, err, backup.ErrInterrupted, step)
 }

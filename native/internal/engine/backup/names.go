@@ -15,6 +15,8 @@ var (
 		`(ADDRESSES|PROBATION|RESTORED|SUMMARY-[12])(\.new)?`,
 		`(DISK|snapshot)\.new`,
 		`log-00000001|next|ballast`)
+	// The manifest is removed after the log's files, which would otherwise pass for somebody else's.
+	manifestPattern = regexpForFileName(datafile.Manifest)
 	// A replay of the survivor's copy adds files to it, as a starting node would.
 	survivorFilePattern = anyOf(datafile.SurvivorPrefix,
 		`(DISK|ORIGIN|OVERWRITING|RESTORING|RESULTS|SUMMARY-[12]|WRITERS)(\.new)?`,

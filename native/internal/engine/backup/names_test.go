@@ -69,12 +69,19 @@ func TestFirstRestoreKeepsOtherFilesWhetherItSucceedsOrFails(t *testing.T) {
 	require.ElementsMatch(t, lookalikes, full.Names())
 }
 
-func TestRestoreBesideOtherFilesCanBeRepeatedBeforeItsMarkerExists(t *testing.T) {
-	d := diskWith(t, lookalikes...)
-	require.NoError(t, restoreTarget{d.Mount()}.writePlaceholder())
+func TestRestoreThatRelease013BeganIsRefusedAndCanBeRepeated(t *testing.T) {
+	for _, isMarked := range []bool{false, true} {
+		d := diskWith(t, lookalikes...)
+		target := restoreTarget{d.Mount()}
+		require.NoError(t, target.writeFile(datafile.Manifest, []byte("see RESTORING\n")))
+		if isMarked {
+			require.NoError(t, target.writeFile(datafile.Restoring, nil))
+		}
+		require.ErrorIs(t, PrepareStore(config(d.Mount())), ErrInterrupted)
 
-	require.NoError(t, storeRestorer(t)(d.Mount()))
-	requireKept(t, d, lookalikes...)
+		require.NoError(t, storeRestorer(t)(d.Mount()))
+		requireKept(t, d, lookalikes...)
+	}
 }
 
 func TestFirstRestoreRefusesAFileThatItWouldReplace(t *testing.T) {

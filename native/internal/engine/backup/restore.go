@@ -195,10 +195,7 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 			err)
 	}
 
-	if err := t.writePlaceholder(); err != nil {
-		return err
-	}
-	if err := t.removeMatchingFiles(logFilePattern); err != nil {
+	if err := t.removeMatchingFiles(logFilePattern, manifestPattern); err != nil {
 		return err
 	}
 	last, state := m.Detached()

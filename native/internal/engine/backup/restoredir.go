@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"regexp"
 	"slices"
 
@@ -59,9 +58,8 @@ const (
 	stageOccupiedDir                            // it has files, but no marker
 )
 
-// placeholderManifest stands in for the manifest until the log exists. It is invalid, so it keeps
-// out the releases that ignore the marker, which would start with an empty state. Those are 0.3,
-// and for the key-value store all releases up to 0.11.
+// placeholderManifest is the manifest that an interrupted restore of release 0.13 or earlier may
+// have left. Those releases wrote it before the marker.
 const placeholderManifest = "see " + datafile.Restoring + "\n"
 
 // hasPlaceholder reports whether the manifest is the placeholder.
@@ -73,17 +71,6 @@ func (t restoreTarget) hasPlaceholder() (bool, error) {
 	return err == nil && string(text) == placeholderManifest, err
 }
 
-// writePlaceholder writes the placeholder in one step, so that its text alone identifies it.
-func (t restoreTarget) writePlaceholder() error {
-	if err := t.writeFile(datafile.NewPlaceholder, []byte(placeholderManifest)); err != nil {
-		return err
-	}
-	if err := t.Rename(datafile.NewPlaceholder, datafile.Manifest); err != nil {
-		return err
-	}
-	return t.SyncDir()
-}
-
 func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 	names, err := t.List()
 	names = slices.DeleteFunc(names, datafile.MayBeInEmptyDir)
@@ -91,7 +78,7 @@ func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 		return stageEmptyDir, err
 	}
 
-	// The placeholder is written before the marker, and removed after it.
+	// The placeholder may be the only sign of a restore.
 	isLaterFile := func(name string) bool {
 		return name != datafile.Manifest && (needsMarker(name) || datafile.IsData(name))
 	}
@@ -175,8 +162,8 @@ func populateRestoreTarget(c *base.Config, check func(t restoreTarget, dir strin
 	return err
 }
 
-// startOver leaves only the placeholder and the marker in the directory. At no point does any
-// release find a directory there that looks new.
+// startOver leaves only the marker in the directory. At no point does a node find a directory there
+// that looks new.
 func (t restoreTarget) startOver() error {
 	// A snapshot goes first, because it makes the directory count as complete.
 	names, err := t.List()
@@ -187,28 +174,18 @@ func (t restoreTarget) startOver() error {
 		return err
 	}
 
-	if err := t.writePlaceholder(); err != nil {
-		return err
-	}
 	if err := t.writeFile(datafile.Restoring, nil); err != nil {
 		return err
 	}
-	return t.removeMatchingFiles(logFilePattern, survivorFilePattern, earlyFilePattern)
+	return t.removeMatchingFiles(logFilePattern, survivorFilePattern, earlyFilePattern,
+		manifestPattern)
 }
 
 // removeRestore removes the files of a failed restore.
 func (t restoreTarget) removeRestore() error {
-	if err := t.removeMatchingFiles(snapshotFilePattern, logFilePattern, survivorFilePattern,
-		earlyFilePattern); err != nil {
-		return err
-	}
-
-	// Without the marker, a real manifest would pass for that of a node, so it must go first.
-	last := []string{datafile.Restoring, datafile.Manifest}
-	if found, _ := t.hasPlaceholder(); !found {
-		slices.Reverse(last)
-	}
-	return t.removeMatchingFiles(regexpForFileName(last[0]), regexpForFileName(last[1]),
+	// Without the marker, the manifest would pass for that of a node, so it must go first.
+	return t.removeMatchingFiles(snapshotFilePattern, logFilePattern, survivorFilePattern,
+		earlyFilePattern, manifestPattern, regexpForFileName(datafile.Restoring),
 		regexpForFileName(datafile.Lock))
 }
 
@@ -220,25 +197,14 @@ func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.
 	return t.createLog(ctx, c, paxos.Slot(next), state, nil)
 }
 
-// createLog calls storage.Create, whose manifest replaces the placeholder.
+// createLog calls storage.Create, under the lock that this package holds.
 func (t restoreTarget) createLog(ctx context.Context, c base.Config, slot paxos.Slot,
 	state io.WriterTo, files map[string][]byte) error {
-	c.Files = withoutPlaceholder{t}
+	c.Files = t
 	if err := storage.Create(ctx, c, slot, state, files); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return nil
-}
-
-// withoutPlaceholder hides the placeholder from the log, which would take it for damage.
-type withoutPlaceholder struct{ disk.FS }
-
-func (w withoutPlaceholder) ReadFile(name string) ([]byte, error) {
-	text, err := w.FS.ReadFile(name)
-	if name == datafile.Manifest && string(text) == placeholderManifest {
-		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
-	}
-	return text, err
 }
 
 // removeTemporaryFiles removes everything that a founded group does not need.

@@ -2,7 +2,10 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -62,8 +65,12 @@ func PrepareStore(c base.Config) error {
 	isMarked := func(s restoreStage) bool {
 		return s == stageRestoreInterrupted || s == stageStoreWritten || s == stageUsedDespiteMarker
 	}
-	// If the directory cannot be read now, the placeholder still keeps the node from starting.
-	if s, err := t.detectRestoreStage(); err != nil || !isMarked(s) {
+	switch s, err := t.detectRestoreStage(); {
+	case s == stageEmptyDir && errors.Is(err, fs.ErrPermission):
+		return nil // the engine cannot list the directory either, and has advice
+	case err != nil:
+		return fmt.Errorf("checking data directory %s for an interrupted restore: %w", c.Dir, err)
+	case !isMarked(s):
 		return nil
 	}
 	if err := t.claimNames(&c); err != nil {

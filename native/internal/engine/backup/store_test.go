@@ -28,8 +28,8 @@ func storeRestorer(t *testing.T) func(disk.FS) error {
 	}
 }
 
-// openIgnoringMarker opens a disk as release 0.11 does, and returns its state.
-func openIgnoringMarker(t *testing.T, d *memfs.Disk) (state string, err error) {
+// openStore opens a disk, and returns its state.
+func openStore(t *testing.T, d *memfs.Disk) (state string, err error) {
 	c := config(d.Mount())
 	require.NoError(t, c.Fill())
 	m := new(textMachine)
@@ -47,17 +47,30 @@ func requireWholeOrRepeatable(t *testing.T, d *memfs.Disk, work func(disk.FS) er
 	isWhole := !countsAsEmpty(d) && PrepareStore(config(d.Copy().Mount())) == nil
 	if !isWhole {
 		require.False(t, succeeded)
-		// The attempt of an earlier release must neither succeed, nor be in the way later.
-		if len(d.Stored(datafile.Manifest)) > 0 {
-			_, err := openIgnoringMarker(t, d)
-			require.Error(t, err)
-		}
 		require.NoError(t, work(d.Mount()))
 	}
 
-	state, err := openIgnoringMarker(t, d)
+	state, err := openStore(t, d)
 	require.NoError(t, err)
 	require.Equal(t, "ab", state)
+}
+
+func TestInterruptedRestoreIsRefusedWhicheverCallFails(t *testing.T) {
+	d := newDisk()
+	require.NoError(t, restoreTarget{d.Mount()}.writeFile(datafile.Restoring, nil))
+	for failing := 1; ; failing++ {
+		calls := 0
+		faulty := d.Copy()
+		faulty.FailCalls(func(memfs.Call) bool {
+			calls++
+			return calls == failing
+		})
+		require.Error(t, PrepareStore(config(faulty.Mount())), "call %d", failing)
+		if calls < failing {
+			require.Greater(t, failing, 2)
+			return
+		}
+	}
 }
 
 func TestStoreIsWholeOrRepeatableAfterEveryCrash(t *testing.T) {
