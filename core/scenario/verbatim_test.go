@@ -41,8 +41,6 @@ func TestAnyProseSurvivesFormattingAndALink(t *testing.T) {
 		_, formatted := expandedProse(t, heading+"\n"+nodesOfProse+"each x in 1 2\n")
 
 		shared := link.Link{Text: formatted}.String()
-		isPlain := heading == "title "+title+"\nabout "+about
-		require.Equal(t, isPlain, strings.HasPrefix(shared, "#s=1."), heading)
 		received, err := link.Decode(shared)
 		require.NoError(t, err)
 

@@ -35,7 +35,7 @@ func TestLinkAcceptsEverySpellingOfALesson(t *testing.T) {
 		fragment, log, code := runWithInput(t, editedLesson(t, edit[0], edit[1]), "link", "-")
 		require.Zero(t, code, "%q: %s", edit, log)
 		require.NotContains(t, log, "warning")
-		require.True(t, strings.HasPrefix(fragment, "#l=1."), fragment)
+		require.True(t, strings.HasPrefix(fragment, "#l=2."), fragment)
 		require.Contains(t, pipedOutput(t, fragment, "show", "-"), "title A message to one server\n")
 	}
 }

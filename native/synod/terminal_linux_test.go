@@ -86,7 +86,7 @@ func TestLibraryIsGroupedByTopicOnATerminal(t *testing.T) {
 func TestLinkIsACompleteAddressOnlyOnATerminal(t *testing.T) {
 	t.Parallel()
 	fragment := outputOf(t, "", "link", "B-14")
-	require.True(t, strings.HasPrefix(fragment, "#s=1."), fragment)
+	require.True(t, strings.HasPrefix(fragment, "#s=2."), fragment)
 
 	play, _, err := rootCommand().Find([]string{"play"})
 	require.NoError(t, err)

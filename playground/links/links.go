@@ -3,13 +3,13 @@
 //
 // To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
-//	#s=1.…          a scenario (package link)
-//	#t=1.…          the events of a trace, encoded in the same way
-//	#l=1.…          the Markdown of a teacher's lesson, encoded in the same way
+//	#s=2.…          a scenario (package link)
+//	#t=2.…          the events of a trace, encoded in the same way
+//	#l=2.…          the Markdown of a teacher's lesson, encoded in the same way
 //	#L-08&at=12     a scenario of the library
 //	#paxos.ballots  a page of a lesson
 //
-// A text that uses multi-paxos, or a line such as `title="…"`, has version 2 in place of 1.
+// Links of earlier releases may have version 1 in place of 2.
 //
 // The # may be omitted, or preceded by the URL of a playground. In a URL of the edge Worker, /r/ or
 // /d/ takes its place.
@@ -31,7 +31,7 @@ import (
 var (
 	// ErrNoLink is returned for a text that is not a link of any kind.
 	ErrNoLink = errors.New(
-		"link: expected the part after the `#` in a link of the playground, without the `#`: `s=1.…`, `t=1.…`, `L-08&at=12` or `paxos.ballots`")
+		"link: expected the part after the `#` in a link of the playground, without the `#`: `s=2.…`, `t=2.…`, `L-08&at=12` or `paxos.ballots`")
 	// ErrUnknown is wrapped by the error for a library scenario or lesson that does not exist.
 	ErrUnknown = errors.New("link: this release has no")
 

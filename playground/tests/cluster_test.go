@@ -124,7 +124,7 @@ func TestDragAndDropOpensScenariosAndTracesAndRefusesOtherFiles(t *testing.T) {
 	p.awaitToast("letter.txt cannot be opened: it has neither a protocol line")
 	p.dropFile("run.jsonl", `"{\"kind\":\"chosen\",\"at\":5,\"node\":\"S1\",\"value\":\"red\"}"`)
 	p.awaitText("#story", "S1 learns that red is chosen")
-	p.wait(`location.hash.startsWith("#t=1.")`)
+	p.wait(`location.hash.startsWith("#t=2.")`)
 	link := eval[string](p, "location.hash")
 	open(t, phone, link).awaitText("#story", "S1 learns that red is chosen")
 	p.press(".tabs", "Scenario")

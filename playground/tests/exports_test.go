@@ -62,7 +62,7 @@ func TestRunIsExportedInEachFormat(t *testing.T) {
 	p.clickShareEntry("Copy link with a preview")
 	p.awaitToast("Chats show it with a picture")
 	preview := p.clipboardText()
-	require.Regexp(t, `^https://edge\.test/r/s=1\.[^#]*&at=3`, preview)
+	require.Regexp(t, `^https://edge\.test/r/s=2\.[^#]*&at=3`, preview)
 	p.clickShareEntry("Copy picture for a README")
 	p.awaitToast("Markdown copied")
 	require.Equal(t, `[![Say "red"; \<b\>#1\</b\>](`+strings.Replace(preview, "/r/", "/d/", 1)+

@@ -77,7 +77,7 @@ func TestCopyingAShareLinkTellsTheUserWhoCanOpenIt(t *testing.T) {
 	p.clickOn(copyButton)
 	p.awaitToast("It holds the whole run in")
 	link := p.clipboardText()
-	require.Contains(t, link, publicURL+"/#s=1.")
+	require.Contains(t, link, publicURL+"/#s=2.")
 	p = openAt(t, desktop, publicURL, strings.TrimPrefix(link, publicURL+"/"))
 	p.awaitText(".rungs", "L-08, with one line added: at event ")
 }

@@ -94,7 +94,7 @@ func TestSharedLessonWorksInAnIframe(t *testing.T) {
 			inFrame+`(".slide-steps .on").getBoundingClientRect())`))
 	}
 	p.wait(inFrame + `("h1").textContent.startsWith("Next") &&
-		/#l=1.*&case=1&c=/.test(` + inFrame + `(".outward").href)`)
+		/#l=2.*&case=1&c=/.test(` + inFrame + `(".outward").href)`)
 }
 
 func TestCopyingABuiltInLessonKeepsTheOriginalAndOtherDrafts(t *testing.T) {

@@ -47,7 +47,7 @@ const maxFieldBytes = 4 << 10
 
 // Errors that Read returns.
 var (
-	ErrNoScenario = errors.New("link: no scenario in it; expected `#s=1.…`")
+	ErrNoScenario = errors.New("link: no scenario in it; expected `#s=2.…`")
 	ErrVersion    = errors.New("link: unknown version; expected `s=1.` or `s=2.`")
 	ErrBase64     = errors.New("link: damaged; expected base64url without padding")
 	ErrTooLong    = errors.New("link: the text is too long; expected at most 262144 bytes")

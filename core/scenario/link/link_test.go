@@ -56,7 +56,7 @@ func TestLinkPreservesViewParameters(t *testing.T) {
 	l := Link{Text: "heal\n",
 		View: View{HasAt: true, At: 57, Run: 2, Case: 3, HasControl: true, Name: "ring",
 			Hash: "0123abcd"}}
-	require.Regexp(t, `^#s=1\.AggggA[\w-]+&at=57&run=2&case=3&control=0&view=ring&h=0123abcd`+
+	require.Regexp(t, `^#s=2\.AggggA[\w-]+&at=57&run=2&case=3&control=0&view=ring&h=0123abcd`+
 		`&c=[0-9a-f]{8}$`, l.String())
 	back, err := Parse("https://example.org/" + l.String())
 	require.NoError(t, err)

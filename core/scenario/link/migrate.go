@@ -19,9 +19,6 @@ var (
 			`[\s\p{Zs}]*(?:$|#)|[\s\p{Zs}]+(?:\$|[^\s\p{Zs}]+=))`)
 )
 
-// verbatimLinePattern matches a title or description in the verbatim form, which release 0.12 lacks.
-var verbatimLinePattern = regexp.MustCompile(`(?im)^[ \t]*(?:title|about)="`)
-
 // changedProtocol is the start of the name multi-paxos. A word processor may replace the hyphen.
 const changedProtocol = "multi"
 
@@ -54,13 +51,4 @@ func migrateLine(line string) string {
 		rest = " " + line[afterComma:]
 	}
 	return line[:end] + " defaults=0.12" + rest
-}
-
-// versionOf returns the lowest version in which a text has today's meaning. Earlier releases can
-// therefore open a link unless it uses multi-paxos, quotes a scenario or has a verbatim line.
-func versionOf(text string) string {
-	if migrate(text) == text && !verbatimLinePattern.MatchString(text) {
-		return "1"
-	}
-	return "2"
 }

@@ -31,7 +31,7 @@ func TestTextOfVersion1IsMigratedOnce(t *testing.T) {
 
 		for _, text := range []string{m.Old, m.New} {
 			shared := Link{Text: text}.String()
-			require.Equal(t, m.Old == m.New, strings.HasPrefix(shared, "#s=1."), text)
+			require.True(t, strings.HasPrefix(shared, "#s=2."), text)
 			read, err := Decode(strings.ReplaceAll(shared, "=", "=3D"))
 			require.NoError(t, err)
 			require.Equal(t, text, read)

@@ -6,7 +6,7 @@
 // Links are untrusted input. Decoding stops at 256 KiB, and a malformed link throws an error with
 // the reason.
 
-import { migrated, versionOf } from "./text-version";
+import { migrated, NEWEST_VERSION } from "./text-version";
 
 export const DECODED_BYTES = 256 * 1024;
 /**
@@ -38,7 +38,7 @@ export interface Link extends View {
 export async function encode(text: string, view: View = {}): Promise<string> {
   const packed = await pump(new TextEncoder().encode(text), new CompressionStream("deflate-raw"));
   const marked = new Uint8Array([...CHECKSUM_MARKER, ...packed]);
-  let link = `#s=${versionOf(text)}.${base64url(marked)}`;
+  let link = `#s=${NEWEST_VERSION}.${base64url(marked)}`;
   for (const key of ["at", "run", "case", "control", "view", "h"] as const) {
     const value = view[key];
     if (value !== undefined) link += `&${key}=${encodeURIComponent(String(value))}`;

@@ -13,9 +13,6 @@ const CHANGED_PROTOCOL = "multi";
 const PROTOCOL_LINE =
   /^([>\s\p{Cf}]*(?:protocol|control)[,\s\p{Cf}]+)([\w$][^\s#.,]*)(?:(\s*,\s*)(?=$|[#$]|\S+=)|(?=\s*(?:$|#)|\s+(?:\$|\S+=)))/iu;
 
-/** Matches a title or description in the verbatim form, which release 0.12 lacks. */
-const VERBATIM_LINE = /^[ \t]*(?:title|about)="/im;
-
 export const NEWEST_VERSION = 2;
 
 /** Returns a text that was stored with the given version, in the form that keeps its runs today. */
@@ -37,9 +34,4 @@ function withOldDefaults(match: string, keyword: string, name: string, comma?: s
   if (!name.startsWith(CHANGED_PROTOCOL) && !name.includes("$")) return match;
   // A comma after the new option would continue its list of values.
   return `${keyword}${name} defaults=0.12${comma ? " " : ""}`;
-}
-
-/** Returns the lowest version in which a text has today's meaning, so that old pages can read it. */
-export function versionOf(text: string, migrate = migrated): number {
-  return migrate(text, 1) === text && !VERBATIM_LINE.test(text) ? 1 : NEWEST_VERSION;
 }

@@ -1,7 +1,7 @@
 // The lessons that a teacher has written in this browser. Each draft has a key of its own, so that
 // neither starting a lesson nor editing in two tabs overwrites anything.
 
-import { migrated, versionOf } from "../engine/text-version";
+import { migrated, NEWEST_VERSION } from "../engine/text-version";
 
 /** The start of a draft's key, which is also its id. It names the version of the text. */
 const PREFIX = /^synod\.draft\.([12])\./;
@@ -64,8 +64,8 @@ export class Drafts {
   }
 
   private write(previousId: string, text: string): Draft {
-    // The draft moves to another key if the version of its text changes.
-    const id = previousId.replace(PREFIX, `synod.draft.${versionOf(text)}.`);
+    // A draft of an earlier version has been migrated, so it moves to a key of the newest.
+    const id = previousId.replace(PREFIX, `synod.draft.${NEWEST_VERSION}.`);
     this.unsaved.delete(previousId);
     this.unsaved.set(id, text);
     this.attempt((s) => {
@@ -88,5 +88,5 @@ export class Drafts {
 }
 
 function newId(): string {
-  return `synod.draft.1.${Date.now()}.${Math.random().toString(36).slice(2)}`;
+  return `synod.draft.${NEWEST_VERSION}.${Date.now()}.${Math.random().toString(36).slice(2)}`;
 }

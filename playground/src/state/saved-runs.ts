@@ -2,7 +2,7 @@
 // list, and one damaged entry cannot take the others with it. Nothing is ever evicted: when a
 // limit is reached, saving fails and says why.
 
-import { migratedAsTyped, NEWEST_VERSION, versionOf } from "../engine/text-version";
+import { migratedAsTyped, NEWEST_VERSION } from "../engine/text-version";
 
 export const MAX_RUNS = 100;
 export const MAX_CHARACTERS = 1_000_000;
@@ -84,7 +84,7 @@ export class SavedRuns {
     if (others.reduce((sum, r) => sum + r.text.length, run.text.length) > MAX_CHARACTERS)
       throw new Error("the list is limited to a million characters; delete a run to make space");
     const { key, text, name, changed, problem } = run;
-    const version = versionOf(text, migratedAsTyped);
+    const version = NEWEST_VERSION;
     const stored = problem ? text : JSON.stringify({ version, text, name, changed });
     try {
       this.storage().setItem(key, stored);

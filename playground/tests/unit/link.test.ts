@@ -18,7 +18,7 @@ test("decoding a link returns the text and the view that were encoded", async ()
   const text = "title Grüße ⊥ 投票\nservers S1..S3\n";
   const view = { at: -1, run: 12, case: 3, view: "text", h: "0123abcd" };
   const made = await encode(text, view);
-  assert.match(made, /^#s=1\.[A-Za-z0-9_-]+&at=-1&run=12&case=3&view=text&h=0123abcd$/);
+  assert.match(made, /^#s=2\.[A-Za-z0-9_-]+&at=-1&run=12&case=3&view=text&h=0123abcd$/);
   assert.deepEqual(await decode(made), { text, ...view });
 });
 
@@ -65,7 +65,7 @@ test("link checksums match those in the Go core's test data", () => {
 test("a trace link begins with #t=, and is empty if the trace is too long", async () => {
   const lines = '{"event":0,"at":1,"node":"1","kind":"chosen","value":"x"}\n'.repeat(1000);
   const link = await encodeTrace(lines, 7);
-  assert.match(link, /^#t=1\./);
+  assert.match(link, /^#t=2\./);
   const plain = link.replace("#t=", "#s=");
   assert.ok(isCanonical(plain));
   assert.deepEqual(await decode(plain), { text: lines, at: 7 });
@@ -89,7 +89,7 @@ test("a damaged link is rejected with an error that names the problem", async ()
   await assert.rejects(decode("#at=3"), /contains no run/);
   await assert.rejects(decode("#s=3.AAAA"), /version/);
   await assert.rejects(decode("#s=1.<script>"), /base64url/);
-  await assert.rejects(decode(whole.replace("s=1.", "s=1.____")), /damaged/);
+  await assert.rejects(decode(whole.replace("s=2.", "s=2.____")), /damaged/);
   await assert.rejects(decode(link(deflateRawSync(Buffer.from([0xff, 0xfe])))));
 });
 

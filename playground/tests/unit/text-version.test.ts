@@ -20,7 +20,7 @@ test("a link of version 1 is migrated once, in the same way as by the command", 
     assert.equal((await decode(oldLink)).text, pair.new);
     for (const text of [pair.old, pair.new]) {
       const shared = withChecksum(await encode(text));
-      assert.equal(shared.startsWith("#s=1."), pair.old === pair.new, text);
+      assert.ok(shared.startsWith("#s=2."), text);
       assert.ok(isCanonical(shared));
       assert.equal(fragmentIn(`https://example.test/${shared}`), shared);
       assert.equal((await decode(shared)).text, text);

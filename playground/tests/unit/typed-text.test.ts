@@ -64,9 +64,3 @@ test("a control character becomes a space, and cannot begin another line", () =>
   const { title, about } = runText(text).describe;
   assert.deepEqual([title, about], ["a crash A1", ["b c crash A1"]]);
 });
-
-test("only a link whose heading release 0.12 cannot read has version 2", async () => {
-  assert.match(await encode(withHeading(RUN, 0, 'The "first" vote', "It is #1.")), /^#s=1\./);
-  assert.match(await encode(withHeading(RUN, 0, "C#", "")), /^#s=2\./);
-  assert.match(await encode(withHeading(RUN, 0, "", "One.\n\nTwo.")), /^#s=2\./);
-});

@@ -23,7 +23,7 @@ async function theElementFollowsItsAttributes(): Promise<void> {
   equal(part(inline, "title")?.textContent, "One proposer", "title of a text");
   holds(!part(inline, "violation") && !part(inline, "link"), "it has no violation and no link");
   holds(part(e, "result")?.textContent.includes("chosen-once breaks"), "B-01 breaks");
-  holds(part(e, "link")?.matches("[href^='https://example.org/synod/#s=1.']"), "it has a link");
+  holds(part(e, "link")?.matches("[href^='https://example.org/synod/#s=2.']"), "it has a link");
 
   await after(e, () => e.setAttribute("theme", "dark"));
   equal([paper(e), paper(inline)], ["rgb(20, 22, 27)", "rgb(255, 255, 255)"], "papers");

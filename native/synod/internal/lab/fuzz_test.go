@@ -67,7 +67,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	require.Error(t, f.run(t.Context(), &out, &log))
 	require.Contains(t, out.String(), "FAILED seed 1 at ")
 	require.Contains(t, out.String(), "expect no-progress")
-	require.Contains(t, out.String(), "\n#s=1.")
+	require.Contains(t, out.String(), "\n#s=2.")
 	require.Contains(t, out.String(), "repeat: synod fuzz --seed 1 --nodes 3\n")
 	require.Regexp(t, `^Without --public-url, .*\n$`, log.String())
 }
