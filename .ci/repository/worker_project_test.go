@@ -169,25 +169,3 @@ func TestWorkerProjectOfThePreviousReleaseIsUpgradedAndRolledBack(t *testing.T) 
 	require.Equal(t, lockIsHeld+secondLock,
 		project.ask(readLock+" && curl -s 127.0.0.1:8787/lock/door"))
 }
-
-// Release 0.11 is the only one whose projects take Synod from a clone. The archive holds what its
-// `make worker-project` wrote, with the clone at ../synod.
-func TestWorkerProjectOfRelease011KeepsBuildingAndIsUpgraded(t *testing.T) {
-	testenv.Soak(t)
-	t.Parallel()
-	top := terminal{t: t, dir: filepath.Dir(freshClone(t)), port: testenv.FreePort(t)}
-	project := top.in("service")
-	top.run("mkdir service")
-	testenv.Unpack(t, "testdata/126fdb9f-worker-project.tar.gz", project.dir)
-	project.run(commitAll)
-
-	t.Log("It builds with today's clone.")
-	require.Equal(t, lockIsHeld, project.ask(takeLock))
-
-	t.Log("After an upgrade, the project no longer needs the clone.")
-	top.in("synod").run("make worker-upgrade DIR=../service")
-	top.run("rm -rf synod")
-	project.requireUpgradeKeptUserFiles()
-	require.Equal(t, lockIsHeld, project.ask(readLock))
-	project.run("RSMTEST_SEEDS=1 go test ./locks")
-}

@@ -30,26 +30,6 @@ const gitignore = `# Many projects ignore names such as core and *.tgz,
 .DS_Store
 `
 
-// tarballPrinter stands in for the program that builds the npm package.
-const tarballPrinter = `// Npm prints the path of the built npm package.
-// The build.sh of a project from Synod 0.11 runs it.
-package main
-
-import (
-	"fmt"
-	"log"
-	"path/filepath"
-)
-
-func main() {
-	tarball, err := filepath.Abs("` + tarballName + `")
-	if err != nil {
-		log.Fatal(err)
-	}
-	fmt.Println(tarball)
-}
-`
-
 // A clone is a checkout of Synod's repository.
 type clone struct {
 	dir     string
@@ -67,16 +47,12 @@ type carriedCopy struct {
 }
 
 // carry returns a copy with the license, the built npm package, the base packages, the packages in
-// the given folders, and all that those import. If the project's build.sh runs ./wasm/npm, as in
-// release 0.11, the copy has a stand-in for that program.
-func (c clone) carry(ctx context.Context, folders []string, runsNpm bool) (*carriedCopy, error) {
+// the given folders, and all that those import.
+func (c clone) carry(ctx context.Context, folders []string) (*carriedCopy, error) {
 	files := tree{}
 	packages, err := c.addPackages(ctx, files, slices.Concat(basePackages, folders))
 	if err != nil {
 		return nil, err
-	}
-	if runsNpm {
-		files["wasm/npm/main.go"] = []byte(tarballPrinter)
 	}
 
 	// Otherwise the project would depend on every module that any part of Synod uses.

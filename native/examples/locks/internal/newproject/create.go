@@ -63,7 +63,7 @@ func create(ctx context.Context, source clone, dir string) error {
 		return err
 	}
 
-	carried, err := source.carry(ctx, nil, false)
+	carried, err := source.carry(ctx, nil)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,8 +20,6 @@ type project struct {
 	goMod  goModFile
 	// carried is the version of the project's copy of Synod. It is zero if there is none.
 	carried version
-	// runsNpm is true if build.sh gets the npm package by running ./wasm/npm, as in release 0.11.
-	runsNpm bool
 }
 
 // goModFile holds the fields of `go mod edit -json` that an upgrade needs.
@@ -55,10 +52,7 @@ func openProject(ctx context.Context, dir string) (*project, error) {
 		return nil, notProject("its go.mod does not both require and replace " + synodModule)
 	}
 
-	script, _ := os.ReadFile(filepath.Join(dir, "build.sh")) // The user may build it another way.
-	runsNpm := bytes.Contains(script, []byte("run ./wasm/npm"))
-	// A project of release 0.11 names a clone. In any other, that is a choice of the user's.
-	if path.Clean(replacement) != carriedDir && !runsNpm {
+	if path.Clean(replacement) != carriedDir {
 		return nil, notProject(fmt.Sprintf("its go.mod takes Synod from %s, not from ./%s",
 			replacement, carriedDir))
 	}
@@ -72,7 +66,6 @@ func openProject(ctx context.Context, dir string) (*project, error) {
 		module:  module,
 		goMod:   goMod,
 		carried: carried,
-		runsNpm: runsNpm,
 	}, nil
 }
 

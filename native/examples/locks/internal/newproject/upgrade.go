@@ -40,7 +40,7 @@ func upgrade(ctx context.Context, source clone, dir string) error {
 	if err != nil {
 		return err
 	}
-	carried, err := source.carry(ctx, folders, p.runsNpm)
+	carried, err := source.carry(ctx, folders)
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (p *project) finalSteps(stage string) []func() error {
 		func() error { return replaceFile(stage, p.dir, "go.sum") },
 		func() error { return os.MkdirAll(filepath.Dir(current), 0o777) },
 		func() error {
-			// A project of release 0.11 has no copy yet, and an interrupted upgrade may have left none.
+			// An interrupted upgrade may have left no copy.
 			if err := os.Rename(current, stage+"/old"); !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}

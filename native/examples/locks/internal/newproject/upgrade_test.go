@@ -206,7 +206,7 @@ func TestFailedOrCanceledUpgradeChangesNothing(t *testing.T) {
 func TestUpgradeThatIsKilledAfterAnyStepCanBeRepeated(t *testing.T) {
 	testenv.Slow(t)
 	source := newClone(t, "1.10.0")
-	carried, err := source.carry(t.Context(), nil, false)
+	carried, err := source.carry(t.Context(), nil)
 	require.NoError(t, err)
 	finished := newUserProject(t)
 	require.NoError(t, upgrade(t.Context(), source, finished))
