@@ -222,8 +222,7 @@ export class Audit {
     if ((this.disputes[node]?.disk ?? disk) !== disk) this.clearDispute(node);
     const peer = this.peers[node]!;
     peer.disputed = disputed;
-    // Package 0.12 does not say whether a difference is with its own stored digest.
-    peer.standing = standing ?? (disputed ? "excused" : "sound");
+    peer.standing = standing;
     this.firstHeardAt ??= Date.now();
     this.receipts.note(node, receipts);
     if (slot && digest) {

@@ -92,11 +92,11 @@ export function otherKind(
 }
 
 const UPGRADE_STEP =
-  "deploy this package to all objects and callers at once, or deploy package 0.12 first";
+  "deploy this package to all objects and callers at once, or deploy package 0.13 first";
 
 /** `party` is a peer or a caller. */
 export function unsupportedPackage(party: string): GroupError {
-  return new GroupError("outdated", `${party} runs a package older than 0.11; ${UPGRADE_STEP}`);
+  return new GroupError("outdated", `${party} runs a package older than 0.13; ${UPGRADE_STEP}`);
 }
 
 const WRAP_CLASS = "the bound class must extend replicate(YourClass) or Replicated";
@@ -120,7 +120,7 @@ export function foreignAnswer(node: number): GroupError {
     "setup",
     `replica ${node} did not answer as Replicated does; ${WRAP_CLASS}; if a Replicated class has its own fetch method, ` +
       "return super.fetch(request) for the host replica.invalid; if the object runs a package " +
-      `older than 0.11, ${UPGRADE_STEP}`,
+      `older than 0.13, ${UPGRADE_STEP}`,
   );
 }
 

@@ -68,7 +68,7 @@ export class Sender {
     for (; transfer.sent < Math.min(size, acknowledged + window); transfer.sent += PIECE_BYTES) {
       const at = transfer.sent;
       const piece = bytes.subarray(at, at + PIECE_BYTES);
-      this.links.send(this.to, { kind: "snapshot", slot, at, size, paced: true }, piece);
+      this.links.send(this.to, { kind: "snapshot", slot, at, size }, piece);
     }
   }
 }

@@ -1,9 +1,9 @@
-// Tests that peers and callers from before package 0.11 are refused with the upgrade step.
+// Tests that peers and callers with an unsupported package are refused with the upgrade step.
 
 import assert from "node:assert/strict";
 import { add, scenario, V1 } from "./fixtures";
 
-const STEP = /older than 0\.11[;,] deploy this package to all objects and callers at once/;
+const STEP = /older than 0\.13[;,] deploy this package to all objects and callers at once/;
 
 /** Like such a package, it announces no generation when it accepts a connection. */
 class Unannounced extends V1 {
