@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 // This file lists what has happened to the nodes between the fault and the victory.
@@ -33,27 +34,36 @@ type change struct {
 func (c change) isFailure() bool { return c.kind == stops || c.kind == freezes }
 func (c change) isReturn() bool  { return c.kind == restarts || c.kind == wakes }
 
-func (a absence) beginning() change {
-	c := change{kind: stops, node: a.node, at: a.from, record: a.crash}
-	if a.isFrozen {
-		c.kind = freezes
-		if a.comeback != none {
-			c.length = a.to - a.from
+// changesOf returns the beginning of an absence, and its end.
+func (c *contest) changesOf(a absence) (beginning, end change) {
+	if !a.isFrozen {
+		return c.newChange(stops, a.node, a.from), c.newChange(restarts, a.node, a.to)
+	}
+	beginning = c.newChange(freezes, a.node, a.from)
+	if c.hasEnded(a) {
+		beginning.length = a.to - a.from
+	}
+	return beginning, c.newChange(wakes, a.node, a.to)
+}
+
+// hasEnded reports whether a node runs after an absence. It may be killed while it is frozen.
+func (c *contest) hasEnded(a absence) bool {
+	return a.to <= c.logTime(c.facts.End()) && !c.isAbsent(a.node, a.to)
+}
+
+// newChange returns a change with the record that shows it, if the log has one.
+func (c *contest) newChange(kind changeKind, n trace.Node, at int64) change {
+	// Merging the events of several nodes can delay a record.
+	record := c.first(c.after(at-1), c.after(at+togetherMicros), func(x *trace.Record) bool {
+		shows := [...]bool{
+			stops:     x.Kind == trace.Crash,
+			restarts:  x.Kind == trace.Restart || c.isNote(x, events.Starts),
+			wakes:     c.isNote(x, events.Wakes),
+			stepsDown: x.Kind == trace.StepDown,
 		}
-	}
-	return c
-}
-
-func (a absence) ending() change {
-	c := change{kind: restarts, node: a.node, at: a.to, record: a.comeback}
-	if a.isFrozen {
-		c.kind = wakes
-	}
-	return c
-}
-
-func (c *contest) changeAt(kind changeKind, record int) change {
-	return change{kind: kind, node: c.Records[record].Node, at: c.at(record), record: record}
+		return x.Node == n && shows[kind]
+	})
+	return change{kind: kind, node: n, at: at, record: record}
 }
 
 // A story holds the changes of a contest, in the order of their times.
@@ -66,74 +76,52 @@ type story struct {
 }
 
 func (c *contest) story() story {
-	stepDown := c.first(c.start, c.began, isStepDownOf(c.old))
-	s := c.findFault(stepDown)
+	s := story{from: min(c.faultAt, c.at(c.began))}
+	termEnd := c.logTime(c.oldTerm.To)
 
 	var all []change
-	if stepDown != none {
-		all = append(all, c.changeAt(stepsDown, stepDown))
+	if c.old != trace.NoNode && c.oldTerm.StepsDown && termEnd <= c.at(c.began) {
+		all = append(all, c.newChange(stepsDown, c.old, termEnd))
+		s.hasCause = true
 	}
+
 	// Several nodes that fail together are one fault, although only the last one is decisive.
-	faultFrom := max(s.from-togetherMicros, c.startsAt())
+	faultFrom := max(s.from-togetherMicros, c.logTime(c.oldTerm.From))
 	for _, a := range c.absences {
-		switch {
-		case a.to < s.from:
+		if a.to < s.from || a.from >= c.at(c.won) || !c.takesPart(a.node) {
 			continue
-		case a.from < faultFrom:
-			s.earlier = append(s.earlier, a.beginning())
-		case a.from < a.to:
-			all = append(all, a.beginning())
 		}
-		if a.comeback != none {
-			all = append(all, a.ending())
+		beginning, end := c.changesOf(a)
+		if a.from < faultFrom {
+			s.earlier = append(s.earlier, beginning)
+		} else {
+			all = append(all, beginning)
+			endsTerm := a.node == c.old || (a.from <= termEnd && c.lacksMajority(a.from))
+			s.hasCause = s.hasCause || (endsTerm && a.from <= c.at(c.began))
+		}
+		if c.hasEnded(a) {
+			all = append(all, end)
 		}
 	}
+
 	for _, i := range c.suspicions {
-		if suspicion := c.changeAt(suspects, i); c.isAboutTheFault(suspicion, s.from) {
+		suspicion := change{kind: suspects, node: c.Records[i].Node, at: c.at(i), record: i}
+		// An older suspicion, such as one across a broken link, has not caused this election.
+		if (suspicion.at >= faultFrom || !s.hasCause) && c.isAboutTheFault(suspicion, s.from) {
 			all = append(all, suspicion)
 		}
 	}
 
-	// The time of a fault is an estimate, which must not put it after the suspicions that it causes.
-	place := func(x change) int64 {
-		if x.kind == suspects && x.at >= s.from-togetherMicros {
-			return min(max(x.at, s.from), c.at(c.began))
-		}
-		return x.at
-	}
 	slices.SortStableFunc(all, func(a, b change) int {
-		return cmp.Or(cmp.Compare(place(a), place(b)), cmp.Compare(a.kind, b.kind))
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.kind, b.kind))
 	})
 	for _, x := range all {
-		if place(x) <= c.at(c.began) {
+		// A follower may suspect the leader only after another one has started its ballot.
+		if x.at <= c.at(c.began) || x.kind == suspects {
 			s.vacancy = append(s.vacancy, x)
 		} else if x.at < c.at(c.won) {
 			s.during = append(s.during, x)
 		}
-	}
-	return s
-}
-
-// findFault returns a story that has only its beginning.
-func (c *contest) findFault(stepDown int) story {
-	termEnd := c.at(c.began)
-	if stepDown != none {
-		termEnd = c.at(stepDown)
-	}
-	crash := slices.IndexFunc(c.absences, func(a absence) bool {
-		return a.crash != none && a.crash == c.oldCrash
-	})
-	if crash >= 0 {
-		termEnd = min(termEnd, c.absences[crash].from)
-	}
-
-	s := story{from: termEnd, hasCause: stepDown != none || crash >= 0}
-	if at, found := c.lastDisabled(termEnd); found {
-		from, isRecorded := c.onset(at)
-		s.from = from
-		s.hasCause = s.hasCause || isRecorded
-	} else if !s.hasCause && len(c.suspicions) > 0 {
-		s.from = min(s.from, c.at(c.suspicions[0]))
 	}
 	return s
 }

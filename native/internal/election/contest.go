@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // This file decides which records belong to an election.
@@ -15,8 +16,6 @@ const (
 	stragglerMicros = 500_000
 	// togetherMicros is the time within which events count as simultaneous, as in an account.
 	togetherMicros = 500_000
-	// aftermathMicros is how long after its end an absence may still cause an election.
-	aftermathMicros = 5_000_000
 )
 
 // A contest holds the records of one election, by their indexes.
@@ -29,11 +28,11 @@ type contest struct {
 
 	winner trace.Node
 	ballot int64
-	old    trace.Node // the previous leader, or trace.NoNode if the log does not show it
+	voters []uint8
 
-	oldCrash int // the crash that has ended the old leader's term, or none
-	// absences are those of the history, with a better time for oldCrash.
-	absences []absence
+	faultAt int64
+	oldTerm account.Predecessor
+	old     trace.Node // the leader of that term, or trace.NoNode
 
 	began      int // the first record of any candidate's ballot
 	suspicions []int
@@ -41,23 +40,32 @@ type contest struct {
 	answers    []int // promises and refusals
 }
 
+// contests returns the elections whose victory is in the log.
 func (h *history) contests() []*contest {
 	var all []*contest
-	for i, x := range h.Records {
-		if x.Kind != trace.Lead {
+	start := 0
+	for _, e := range h.facts.Elections() {
+		ballot := -int64(e.Ballot) // as in a record
+		won := h.first(start, len(h.Records), func(x *trace.Record) bool {
+			return x.Kind == trace.Lead && x.Ballot == ballot
+		})
+		if won == none {
 			continue
 		}
 
-		c := &contest{history: h, won: i, winner: x.Node, ballot: x.Ballot}
-		if n := len(all); n > 0 {
-			previous := all[n-1]
-			c.start = previous.won + 1
-			if previous.isContinuedBy(c) {
-				all[n-1] = previous.joinedWith(c)
-				continue
-			}
+		var c *contest
+		if n := len(all); n > 0 && all[n-1].isContinuedBy(e) {
+			c = all[n-1]
+			c.deposed = append(c.deposed, c.won)
+		} else {
+			c = &contest{history: h, start: start, faultAt: h.logTime(e.FaultAt), oldTerm: e.Old, old: h.node(e.Old.Leader)}
+			all = append(all, c)
 		}
-		all = append(all, c)
+		c.won = won
+		c.winner = h.Records[won].Node
+		c.ballot = ballot
+		c.voters = e.Voters
+		start = won + 1
 	}
 
 	for i, c := range all {
@@ -66,32 +74,19 @@ func (h *history) contests() []*contest {
 			c.end = all[i+1].won
 		}
 		c.findMessages()
-		c.findOldLeader()
-		c.oldCrash = c.crashOfOldLeader()
 		c.findSuspicions()
-		c.dateOldCrash()
 	}
 	return all
 }
 
 // isContinuedBy reports whether the next victory only settles a duel, in which c's winner led for a
 // moment. If that winner has failed instead, the next victory is a new election.
-func (c *contest) isContinuedBy(next *contest) bool {
-	failure := c.first(c.won, next.won, func(x *trace.Record) bool {
-		return (x.Kind == trace.Crash && x.Node == c.winner) ||
-			(c.isNote(x, trace.Suspects) && x.To == c.winner)
+func (c *contest) isContinuedBy(next account.Election) bool {
+	at := c.logTime(next.At)
+	suspicion := c.first(c.won, c.after(at), func(x *trace.Record) bool {
+		return c.isNote(x, trace.Suspects) && x.To == c.winner
 	})
-	return failure == none && c.at(next.won)-c.at(c.won) < rivalryMicros
-}
-
-// joinedWith returns one contest for both victories, whose winner has the higher ballot.
-func (c *contest) joinedWith(next *contest) *contest {
-	if !isHigher(next.ballot, c.ballot) {
-		return c
-	}
-	next.start = c.start
-	next.deposed = append(c.deposed, c.won)
-	return next
+	return at-c.at(c.won) < rivalryMicros && suspicion == none && !c.isAbsent(c.winner, at)
 }
 
 // findMessages selects phase 1 of the winning ballot, and of the ballots that competed with it.
@@ -151,38 +146,6 @@ func (c *contest) arrivesBefore(message, end int) bool {
 	return arrival != none && arrival < end
 }
 
-// findOldLeader takes the highest ballot that has led. A leader that was frozen still uses a lower
-// one when it wakes. An idle cluster records only heartbeats, which the log lacks, so the search
-// starts with the first leader. If that is unknown, only the suspicions name one.
-func (c *contest) findOldLeader() {
-	c.old = c.firstLeader
-	var highest int64
-	for i := range c.began {
-		x := &c.Records[i]
-		// A leader that steps down may already know its successor's ballot, and then records that.
-		endsTerm := x.Kind == trace.StepDown && x.Node == c.owner(x.Ballot)
-		hasLed := x.Kind == trace.Lead || endsTerm || c.messageKind(x) == "accept"
-		switch {
-		case hasLed && isHigher(x.Ballot, highest):
-			highest = x.Ballot
-			c.old = c.owner(x.Ballot)
-		case highest == 0 && c.firstLeader == trace.NoNode && c.sawConnectionClose(x):
-			c.old = x.To
-		}
-	}
-	if c.old != trace.NoNode {
-		return
-	}
-
-	// A candidate records that its leader is silent when it starts its ballot.
-	latest := c.last(c.start, c.began, func(x *trace.Record) bool {
-		return c.isNote(x, trace.Suspects)
-	})
-	if latest != none && c.at(c.began)-c.at(latest) < rivalryMicros {
-		c.old = c.Records[latest].To
-	}
-}
-
 // findSuspicions selects each node's last suspicion of the old leader before the victory.
 func (c *contest) findSuspicions() {
 	for n := range trace.Node(len(c.Nodes)) {
@@ -193,60 +156,20 @@ func (c *contest) findSuspicions() {
 			continue
 		}
 
-		trust := c.first(i, c.won, func(x *trace.Record) bool {
+		trust := c.first(i, c.began, func(x *trace.Record) bool {
 			return c.isNote(x, trace.Trusts) && x.Node == n && x.To == c.old
 		})
 		// A leader that has been restarted is trusted again, but has still lost its ballot.
-		if trust == none || (c.oldCrash != none && c.oldCrash < trust) {
+		if trust == none || c.isAbsent(c.old, c.at(i)) {
 			c.suspicions = append(c.suspicions, i)
 		}
 	}
 	slices.Sort(c.suspicions)
 }
 
-// crashOfOldLeader returns the crash that has ended the old leader's term.
-func (c *contest) crashOfOldLeader() int {
-	isCrash := func(x *trace.Record) bool { return x.Kind == trace.Crash && x.Node == c.old }
-	if crash := c.first(c.start, c.began, isCrash); crash != none {
-		return crash
-	}
-
-	// A crash is dated by the node's last message, which a slow peer may have received only during
-	// the election.
-	next := c.first(c.began, c.end, func(x *trace.Record) bool {
-		return x.Node == c.old && x.Kind != trace.Lose
-	})
-	if next != none && isCrash(&c.Records[next]) && c.at(next) < c.at(c.won)+stragglerMicros {
-		return next
-	}
-	return none
-}
-
-// dateOldCrash moves the old leader's crash before its effects, because its time is only an estimate.
-func (c *contest) dateOldCrash() {
-	c.absences = slices.Clone(c.history.absences)
-	// A leader that has stepped down may well have stopped only after the election began.
-	if c.oldCrash == none || c.first(c.start, c.oldCrash, isStepDownOf(c.old)) != none {
-		return
-	}
-
-	at := min(c.at(c.oldCrash), c.at(c.began))
-	if len(c.suspicions) > 0 && at-c.at(c.suspicions[0]) < rivalryMicros {
-		at = min(at, c.at(c.suspicions[0]))
-	}
-	for i, a := range c.absences {
-		if a.crash == c.oldCrash {
-			c.absences[i].from = at
-		}
-	}
-}
-
-// startsAt returns the time of the previous victory, or 0 if the log has none.
-func (c *contest) startsAt() int64 {
-	if c.start == 0 {
-		return 0
-	}
-	return c.at(c.start - 1)
+// takesPart reports whether a node is a voter, or has led before the election.
+func (c *contest) takesPart(n trace.Node) bool {
+	return n == c.old || slices.ContainsFunc(c.voters, func(id uint8) bool { return c.node(id) == n })
 }
 
 // A slot holds the records of phase 2 for one slot.
@@ -280,7 +203,7 @@ func (c *contest) firstSlot() (s slot, found bool) {
 			requested[x.Slot] = i
 		case isRequested && x.Kind == trace.Chosen && x.Node == c.winner:
 			next := c.slotBetween(first, i)
-			if len(next.replies) >= len(c.Nodes)/2 {
+			if len(next.replies) >= len(c.voters)/2 {
 				return next, true
 			}
 			if !found {

@@ -1,5 +1,6 @@
 // Package election picks the elections out of the merged recordings of a cluster, and turns each
-// into a short replay.
+// into a short replay. Package account says who has led, voted and failed. This package finds the
+// records that show those facts, and the messages of Paxos.
 //
 // A replay usually has five stages: the failure, the suspicion, prepare, the promises, and the first
 // slot that the new leader has recorded. It begins at the fault that kept the old leader from
@@ -76,7 +77,6 @@ type Stage struct {
 
 	at      int64   // the time of the stage's note
 	times   []int64 // the times of its events, if it has several
-	crash   int     // in the stage Failure, the index of the old leader's crash, or none
 	records []int   // the indexes of the records that the stage shows
 }
 
@@ -121,7 +121,7 @@ type Message struct {
 // Find returns the elections in a merged trace, oldest first. An election that was won before since
 // is left out. The first election that replaces the leader of the pause reports it.
 func Find(t *flight.Trace, since time.Time, pause Pause) []Election {
-	h := newHistory(t.Log, t.FirstLeader, t.Timeline)
+	h := newHistory(t)
 	var elections []Election
 	for _, c := range h.contests() {
 		wonAt := t.Began.Add(time.Duration(h.at(c.won)) * time.Microsecond)

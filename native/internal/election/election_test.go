@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
@@ -21,13 +22,18 @@ type script struct {
 	log  trace.Log
 	now  int64
 	sent uint32
+
+	voters      []string
+	firstLeader int // leads with round 1 when the log begins
 }
 
+// newScript returns a cluster that node 1 leads.
 func newScript(nodes int) *script {
-	s := new(script)
+	s := &script{firstLeader: 1}
 	for n := 1; n <= nodes; n++ {
 		s.log.Nodes = append(s.log.Nodes, fmt.Sprint(n))
 	}
+	s.voters = s.log.Nodes
 	s.log.Kinds = []string{"prepare", "promise", "nack", "accept", "accepted"}
 	return s
 }
@@ -116,7 +122,46 @@ func (s *script) kill(leader int, witnesses ...int) {
 	}
 }
 
-func (s *script) merged() *flight.Trace { return &flight.Trace{Log: &s.log, Began: began} }
+// merged returns the log with the history of its nodes, as their parent process would report it.
+func (s *script) merged() *flight.Trace {
+	zero := account.Time(began.UnixMicro())
+	var recordings []*flight.Recording
+	for n, name := range s.log.Nodes {
+		r := &flight.Recording{Observed: account.Observations{Until: zero + account.Time(s.now)}}
+		record := func(at int64, kind trace.Kind, format string, args ...any) {
+			r.Events = fmt.Appendf(r.Events, `{"at":%d,"node":%q,"kind":%q%s}`+"\n",
+				zero+account.Time(at), name, kind.String(), fmt.Sprintf(format, args...))
+		}
+		record(0, trace.Configure, `,"ballot":1,"value":%q,"note":"quorums %d/%[2]d"`,
+			strings.Join(s.voters, " "), len(s.voters)/2+1)
+		if n+1 == s.firstLeader {
+			record(0, trace.Note, `,"ballot":"1.1.%s","note":%q`, name, events.Idle)
+		}
+
+		for _, x := range s.log.Records {
+			switch {
+			case int(x.Node) != n || x.Kind == trace.Lose:
+			case x.Kind == trace.Crash:
+				record(x.At, trace.Note, `,"note":"runs"`)
+				r.Observed.Exits = append(r.Observed.Exits, account.Exit{At: zero + account.Time(x.At)})
+				r.Dead = true
+			case x.Kind == trace.Note:
+				record(x.At, x.Kind, `,"to":"%d","value":%q,"note":%q`,
+					x.To+1, s.log.Names.Text(x.Value), s.log.Names.Text(x.Note))
+			default:
+				record(x.At, x.Kind, `,"ballot":%q`, ballotText(x.Ballot))
+				r.Dead = false
+			}
+		}
+		if !r.Dead {
+			record(s.now, trace.Note, `,"note":"runs"`)
+		}
+		recordings = append(recordings, r)
+	}
+
+	history, _ := flight.Reconstruct(recordings)
+	return &flight.Trace{Log: &s.log, Began: began, History: history}
+}
 
 func (s *script) only(t *testing.T) Election {
 	t.Helper()
@@ -209,6 +254,7 @@ func TestTraceHoldsTheCaptionsAndOnlyTheMessagesOfTheReplay(t *testing.T) {
 
 func TestPauseBelongsToTheFirstElectionThatReplacesItsLeader(t *testing.T) {
 	s := newScript(3)
+	s.firstLeader = 0
 	s.elect(1, 3, 1)
 	for i, winner := range []int{1, 2, 1, 2} {
 		s.wait(2 * time.Second)
@@ -367,25 +413,42 @@ func TestElectionThatWaitsForAMajorityShowsTheRestart(t *testing.T) {
 	require.Equal(t, []Role{Stopped, Follower, Leader}, roles(r.Stages[4]))
 }
 
-func TestCrashThatIsDatedDuringTheElectionStillComesFirst(t *testing.T) {
+func TestFirstElectionIsNotBlamedOnANodeThatNeverLed(t *testing.T) {
 	s := newScript(3)
-	s.suspect(2, 1, events.ConnectionClosed)
-	s.elect(2, 2, 3)
-	s.event(trace.Crash, 1, trace.NoNumber)
+	s.firstLeader = 0
+	s.suspect(2, 3, "")
+	s.elect(1, 2, 1)
 
-	e := s.only(t)
-	require.Equal(t, "Node 1 stops, and node 2 becomes the leader", e.Replay.Title)
-	var kinds []trace.Kind
-	for _, x := range e.Log.Records {
-		if x.Node != trace.NoNode {
-			kinds = append(kinds, x.Kind)
-		}
-	}
-	require.Equal(t, trace.Crash, kinds[0])
+	r := s.only(t).Replay
+	require.Equal(t, "Node 2 becomes the leader", r.Title)
+	require.Equal(t, []Role{Follower, Follower, Unknown}, roles(r.Stages[0]))
+}
+
+func TestRemovedNodesDoNotCountTowardAMajority(t *testing.T) {
+	s := newScript(5)
+	s.voters = s.log.Nodes[:3]
+	s.crash(4)
+	s.crash(5)
+	s.wait(4 * time.Second)
+	s.crash(2)
+	s.wait(2 * time.Second)
+	s.kill(1, 3)
+	s.wait(4 * time.Second)
+	s.restart(2)
+	s.elect(2, 3, 2)
+
+	r := s.only(t).Replay
+	require.Equal(t, []string{
+		"Failure at 0 ms [stopped stopped follower]: Node 1, the leader, has stopped, and the cluster has no leader.",
+		"Suspicion at 1 ms [stopped stopped follower]: Node 3 suspects that node 1 has failed.",
+		"Restart at 4.0 s [stopped follower follower]: Node 2 restarts.",
+	}, vacancy(r))
+	require.NotContains(t, r.Stages[2].Detail, "too few")
 }
 
 func TestStagesWithoutRecordsAreSkippedAndSaySo(t *testing.T) {
 	s := newScript(3)
+	s.firstLeader = 0
 	s.send("prepare", 2, 3, ballot(2, 2), 1)
 	s.event(trace.Lead, 2, ballot(2, 2))
 
@@ -416,9 +479,8 @@ func TestLeaderOfAnIdleClusterIsKnownWithoutAnySuspicion(t *testing.T) {
 	s.event(trace.Restart, 3, trace.NoNumber)
 	s.elect(2, 3, 1)
 
-	merged := s.merged()
-	merged.FirstLeader = 2
-	r := Find(merged, began, Pause{})[0].Replay
+	s.firstLeader = 2
+	r := s.only(t).Replay
 	require.Equal(t, "Node 2 stops, and node 3 becomes the leader", r.Title)
 	require.Equal(t, []Role{Stopped, Stopped, Stopped}, roles(r.Stages[0]))
 }

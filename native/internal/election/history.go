@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/internal/timeline"
 )
@@ -12,27 +14,45 @@ import (
 // none is the index of a record that does not exist.
 const none = -1
 
-// A history answers questions about a merged log. It refers to records by their indexes.
+// A history finds the records of a merged log that show the facts of its account. It refers to
+// records by their indexes, and uses the times of the log.
 type history struct {
 	*trace.Log
-	ends map[int]int // the delivery or the loss of each send
-	// firstLeader leads when the log begins. It is trace.NoNode if that is unknown.
-	firstLeader trace.Node
-	absences    []absence
+	facts    *account.History
+	zero     account.Time // the log's time 0
+	ends     map[int]int  // the delivery or the loss of each send
+	absences []absence
 }
 
-func newHistory(log *trace.Log, firstLeader uint8, picture *timeline.Timeline) *history {
-	h := &history{Log: log, ends: map[int]int{}}
-	h.firstLeader = h.node(firstLeader)
-	for i, x := range log.Records {
+// An absence is a period in which a node was stopped or frozen.
+type absence struct {
+	node     trace.Node
+	isFrozen bool
+	from, to int64
+}
+
+func newHistory(t *flight.Trace) *history {
+	h := &history{Log: t.Log, facts: t.History, zero: account.Time(t.Began.UnixMicro()), ends: map[int]int{}}
+	for i, x := range h.Records {
 		if x.Cause != 0 && (x.Kind == trace.Deliver || x.Kind == trace.Lose) {
 			h.ends[int(x.Cause)-1] = i
 		}
 	}
-	for n := range trace.Node(len(log.Nodes)) {
-		h.absences = slices.Concat(h.absences, h.absencesOf(n), h.unendedFreezes(n, picture))
+	for _, b := range h.facts.Absences() {
+		isFrozen := b.Kind == timeline.Paused
+		h.absences = append(h.absences, absence{h.node(b.Node), isFrozen, h.logTime(b.From), h.logTime(b.To)})
 	}
 	return h
+}
+
+func (h *history) logTime(at account.Time) int64 { return int64(at - h.zero) }
+
+func (h *history) lacksMajority(at int64) bool {
+	return h.facts.HasTooFewVoters(h.zero + account.Time(at))
+}
+
+func (h *history) isAbsent(n trace.Node, at int64) bool {
+	return slices.ContainsFunc(h.absences, func(a absence) bool { return a.node == n && a.from <= at && at < a.to })
 }
 
 func (h *history) at(i int) int64 { return h.Records[i].At }
@@ -114,9 +134,6 @@ func (h *history) node(id uint8) trace.Node {
 	}
 	return trace.Node(n)
 }
-
-// isHigher compares two ballots. A record holds the negative of a real node's ballot.
-func isHigher(a, b int64) bool { return a < b }
 
 // isOwnEvent reports whether x shows that its node was running. The merger adds the other kinds.
 func isOwnEvent(x *trace.Record) bool { return x.Kind != trace.Crash && x.Kind != trace.Lose }

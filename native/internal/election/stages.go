@@ -27,6 +27,7 @@ func (c *contest) replay() Replay {
 	d.promises()
 	d.slot()
 	d.setTimes()
+	d.removeBystanders()
 
 	title := d.name(c.winner) + " becomes the leader"
 	if c.winner == c.old {
@@ -70,6 +71,24 @@ func (d *director) add(s Stage) {
 
 func (d *director) skip(name, sentence, detail string) {
 	d.add(Stage{Name: name, Sentence: sentence, Detail: detail, Skipped: true})
+}
+
+// removeBystanders removes the nodes without a vote from all pictures, unless a message needs them.
+func (d *director) removeBystanders() {
+	isNeeded := map[string]bool{}
+	for n, name := range d.Nodes {
+		isNeeded[name] = d.takesPart(trace.Node(n)) || trace.Node(n) == d.winner
+	}
+	for _, s := range d.stages {
+		for _, m := range s.Messages {
+			isNeeded[m.From] = true
+			isNeeded[m.To] = true
+		}
+	}
+	for i := range d.stages {
+		s := &d.stages[i]
+		s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return !isNeeded[n.Name] })
+	}
 }
 
 // setTimes gives each recorded stage its time since the first, and keeps the stages in order.

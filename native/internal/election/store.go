@@ -3,7 +3,6 @@ package election
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -40,24 +39,19 @@ func store(full *trace.Log, began time.Time, replay Replay) *trace.Log {
 
 	w.note(markOfRemark, w.zero, fmt.Sprintf(
 		"%s. These are the messages of %d real processes, recorded on %s (UTC).",
-		replay.Title, len(full.Nodes), w.clock(w.zero).Format(time.DateOnly)))
+		replay.Title, len(replay.Stages[0].Nodes), w.clock(w.zero).Format(time.DateOnly)))
 	if replay.Measurement != "" {
 		w.note(markOfRemark, w.zero, replay.Measurement)
 	}
 	for _, s := range replay.Stages {
 		// A caption precedes the events of its moment, as every line of an account does.
 		for ; len(kept) > 0 && full.Records[kept[0]].At < s.at; kept = kept[1:] {
-			w.copy(kept[0], math.MaxInt64)
+			w.copy(kept[0])
 		}
 		w.caption(s)
-		// The time of a crash is only an estimate, which must not put it after its effects.
-		if late := slices.Index(kept, s.crash); s.Name == Failure && late >= 0 {
-			w.copy(s.crash, s.at)
-			kept = slices.Delete(kept, late, late+1)
-		}
 	}
 	for _, i := range kept {
-		w.copy(i, math.MaxInt64)
+		w.copy(i)
 	}
 
 	last := w.note(markOfRemark, 0,
@@ -90,10 +84,9 @@ func (w *writer) append(x trace.Record) int {
 	return w.log.Append(x)
 }
 
-// copy adds a record of the full log, no later than at the given time.
-func (w *writer) copy(i int, latest int64) {
+// copy adds a record of the full log.
+func (w *writer) copy(i int) {
 	x := w.full.Records[i]
-	x.At = min(x.At, latest)
 	for _, text := range []*trace.Value{&x.Value, &x.VValue, &x.Note} {
 		*text = w.log.Names.OfBytes(w.full.Names.Bytes(*text))
 	}

@@ -73,14 +73,10 @@ func (d *director) showGroups(groups [][]change) {
 // addChanges ends a stage with the picture after the changes.
 func (d *director) addChanges(s Stage, changes []change) {
 	s.at = changes[0].at
-	s.crash = none
 	for _, x := range changes {
 		d.apply(x)
 		s.include(x)
 		s.times = append(s.times, x.at)
-		if x.record == d.oldCrash && x.record != none {
-			s.crash = x.record
-		}
 	}
 	d.add(s)
 }
@@ -114,7 +110,7 @@ func (d *director) apply(x change) {
 
 // unknownFailure says that the recordings do not show how the old leader's term has ended.
 func (d *director) unknownFailure() {
-	s := Stage{Name: Failure, Skipped: true, at: d.from, crash: none}
+	s := Stage{Name: Failure, Skipped: true, at: d.from}
 	switch {
 	case d.old == trace.NoNode:
 		s.Sentence = "The recordings do not show an earlier leader, or what happened to it."

@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/events"
-	"github.com/synodlab/synod/native/internal/timeline"
 )
 
 // vacancy lists the stages before the first ballot, with their times and pictures.
@@ -29,6 +28,7 @@ func (s *script) restart(node int) { s.event(trace.Restart, node, trace.NoNumber
 // ledByNode3 returns a cluster of three that has been idle for a while.
 func ledByNode3() *script {
 	s := newScript(3)
+	s.firstLeader = 3
 	s.write(1, 3, 4, 1, 2)
 	s.wait(10 * time.Second)
 	return s
@@ -112,22 +112,19 @@ func TestNodeThatFailsAfterTheLeaderIsNotDrawnAsStoppedBeforehand(t *testing.T) 
 	}, vacancy(s.only(t).Replay))
 }
 
-func TestNodeThatHasNotWokenYetIsDrawnAsFrozen(t *testing.T) {
+func TestNodeThatIsKilledWhileFrozenDoesNotWake(t *testing.T) {
 	s := ledByNode3()
-	frozen := timeline.Band{Kind: timeline.Paused, From: s.now / 1000, To: 20_000}
-	s.wait(time.Second)
-	s.suspect(1, 3, "")
+	s.crash(2)
+	s.wait(5 * time.Second)
+	s.note(3, events.Wakes, "4s")
+	s.wait(-time.Millisecond)
+	s.crash(3)
+	s.restart(2)
 	s.elect(2, 1, 2)
 
-	merged := s.merged()
-	merged.Timeline = &timeline.Timeline{
-		Length: frozen.To,
-		Lanes:  []timeline.Lane{{Name: "node 3", Rows: []timeline.Row{{Bands: []timeline.Band{frozen}}}}},
+	for _, stage := range s.only(t).Replay.Stages {
+		require.NotEqual(t, Return, stage.Name)
 	}
-	require.Equal(t, []string{
-		"Failure at 0 ms [follower follower silent]: Node 3, the leader, freezes.",
-		"Suspicion at 1.0 s [follower follower silent]: Node 1 suspects that node 3 has failed.",
-	}, vacancy(Find(merged, began, Pause{})[0].Replay))
 }
 
 func TestStageWhoseEventsAreFarApartGivesBothTimes(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 // These tests check that an account claims nothing about the time that the recordings leave out.
@@ -258,4 +260,18 @@ func TestRepeatedConfigurationDoesNotMakeTheVotersUnknown(t *testing.T) {
 	c.run(3 * time.Second)
 	c.configure(2, 3, "1 2 3", ", as before")
 	require.Contains(t, c.accountText(2, 3), "without a working leader")
+}
+
+func TestMessageThatIsReadAfterTheConnectionClosedDoesNotDateADeath(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(10 * time.Second)
+	c.silent[1] = true
+	c.recordings[1].Dead = true
+	c.now = c.now.Add(50 * time.Millisecond)
+	c.record(3, "note", `,"to":"1","value":%q,"note":"suspects"`, events.ConnectionClosed)
+	c.now = c.now.Add(150 * time.Millisecond)
+	c.record(2, "deliver", `,"id":%d,"from":"1","to":"2","message":"beat"%s`,
+		1<<28|(c.sends[1]+1), c.ballot())
+	c.run(3 * time.Second)
+	require.Contains(t, c.accountText(), "10:09:10.0  Node 1, the leader, falls silent")
 }

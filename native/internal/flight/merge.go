@@ -24,9 +24,9 @@ type Trace struct {
 	Timeline *timeline.Timeline
 	// OmitsEarlierFault is set if the account mentions a fault that a longer span would include.
 	OmitsEarlierFault bool
-	// FirstLeader is the node that leads when the trace begins, or 0. The log need not show that,
-	// because it has no heartbeats.
-	FirstLeader uint8
+	// History is what the account and the timeline were made from. It also covers the time before
+	// the trace.
+	History *account.History
 }
 
 // A Summary describes one node's contribution to a trace.
@@ -97,7 +97,7 @@ func merge(history *account.History, streams []*events.Stream, since events.Time
 	}
 	r := trace.NewReader(names...)
 	r.Whole = true
-	t := &Trace{FirstLeader: history.LeaderAt(since)}
+	t := &Trace{History: history}
 	for _, s := range streams {
 		t.Nodes = append(t.Nodes, addToTraceReader(r, s, since, history.Deaths(s.Node)))
 		t.Skipped += s.Skipped

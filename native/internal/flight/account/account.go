@@ -129,9 +129,6 @@ func (h *History) Deaths(id uint8) (times []Time) {
 	return times
 }
 
-// LeaderAt returns the node that leads at the given time, or 0 if none is known to.
-func (h *History) LeaderAt(at Time) uint8 { return h.leaderAt(at) }
-
 // Account returns at most maxLines lines about the time from since on. The first line and the last
 // few are remarks, and the others are in the order of their times.
 func (h *History) Account(since Time, maxLines int) []Line {
