@@ -70,15 +70,18 @@ type History struct {
 	clocks   events.Clocks
 	patience Time // the longest patience of any process
 
-	silences   []silence
-	byLink     map[link]spans // the same silences
-	configs    []config
-	terms      []*term
-	led        spans
-	leaderless []outage
-	noQuorum   []outage
-	episodes   []*episode
-	commands   []timedCommand
+	silences    []silence
+	byLink      map[link]spans   // the same silences
+	unexplained []silence        // their parts that no death or pause explains
+	gone        []*disappearance // of nodes without a recording
+	broken      []silence        // the unexplained silences that belong to no disappearance
+	configs     []config
+	terms       []*term
+	led         spans
+	leaderless  []outage
+	noQuorum    []outage
+	episodes    []*episode
+	commands    []timedCommand
 }
 
 // Reconstruct analyzes the recordings, which must be those of different nodes.

@@ -255,24 +255,18 @@ func (n *node) absenceBands() (all []Band) {
 // unheardBands returns the silences that no death or pause explains. Peers that miss a node at about
 // the same times share a band, which covers the time that they have in common.
 func (h *History) unheardBands() (all []Band) {
-	latest := map[uint8]int{} // 1 + the index of each sender's newest band
-	for _, s := range h.unexplainedSilences() {
-		if i := latest[s.sender] - 1; i >= 0 {
-			b := &all[i]
-			common := b.span().clip(s.span)
-			isSimultaneous := s.from-b.From < h.patience && max(s.to-b.To, b.To-s.to) < reconnectTime
-			if isSimultaneous && common.length() > h.patience {
-				b.From = common.from
-				b.To = common.to
-				b.Peers = append(b.Peers, s.receiver)
-				continue
-			}
+	index := map[[2]int]int{}
+	for _, s := range h.unexplained {
+		key := [2]int{int(s.sender), s.ending}
+		if _, isKnown := index[key]; !isKnown {
+			index[key] = len(all)
+			all = append(all, newBand(s.sender, timeline.Unheard, s.span))
 		}
 
-		b := newBand(s.sender, timeline.Unheard, s.span)
-		b.Peers = []uint8{s.receiver}
-		all = append(all, b)
-		latest[s.sender] = len(all)
+		b := &all[index[key]]
+		b.From = max(b.From, s.from)
+		b.To = min(b.To, s.to)
+		b.Peers = append(b.Peers, s.receiver)
 	}
 	return all
 }

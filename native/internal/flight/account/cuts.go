@@ -28,16 +28,16 @@ type cut struct {
 	silences          []silence
 }
 
-// classifySilences separates the nodes that nobody hears, and that have no recording of their own,
+// findDisappearances separates the nodes that nobody hears, and that have no recording of their own,
 // from the other unexplained silences.
-func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
+func (h *History) findDisappearances() {
 	type key struct {
 		node uint8
 		from Time
 	}
 	known := map[key]*disappearance{}
 
-	for _, s := range h.unexplainedSilences() {
+	for _, s := range h.unexplained {
 		missedAt := s.from + h.patience
 		all := span{
 			from: h.lastHeard(s.sender, missedAt),
@@ -45,7 +45,7 @@ func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
 		}
 		isStillHeard := all.length() <= h.patience || h.hasIdleListener(s.sender, s.from)
 		if isStillHeard || h.coversOnset(s.sender, s.from) {
-			rest = append(rest, s)
+			h.broken = append(h.broken, s)
 			continue
 		}
 
@@ -56,13 +56,12 @@ func (h *History) classifySilences() (gone []*disappearance, rest []silence) {
 			if d.isOlder {
 				d.from = s.from
 			}
-			gone = append(gone, d)
+			h.gone = append(h.gone, d)
 		}
 		if !slices.Contains(d.observers, s.receiver) {
 			d.observers = append(d.observers, s.receiver)
 		}
 	}
-	return gone, rest
 }
 
 // hasIdleListener reports whether a node that has heard a peer stays idle after the given time. It
@@ -78,21 +77,15 @@ func (h *History) hasIdleListener(peer uint8, at Time) bool {
 }
 
 func (h *History) silenceFacts() (all []*fact) {
-	gone, rest := h.classifySilences()
-	for _, d := range gone {
+	for _, d := range h.gone {
 		all = append(all, h.disappearanceFacts(d)...)
 	}
-
-	for len(rest) > 0 {
-		end := 1
-		for end < len(rest) && rest[end].from-rest[0].from < h.patience {
-			end++
-		}
-		for _, c := range groupByNode(rest[:end], h.leaderAt(rest[0].from)) {
+	for _, begun := range divide(h.broken, func(a, b silence) bool { return a.onset == b.onset }) {
+		first := slices.MinFunc(begun, func(a, b silence) int { return cmp.Compare(a.from, b.from) })
+		for _, c := range groupByNode(begun, h.leaderAt(first.from)) {
 			all = append(all, h.cutFact(c))
 			all = append(all, h.healingFacts(c)...)
 		}
-		rest = rest[end:]
 	}
 	return all
 }
@@ -242,29 +235,21 @@ func (h *History) keepsRunning(id uint8, at Time) bool {
 
 // healingFacts says when the links of a cut work again. Links that heal together share a line.
 func (h *History) healingFacts(c cut) (all []*fact) {
-	healsAt := map[uint8]Time{}
+	// The silences of each peer are in the order of their ends. One that never heals decides too.
+	last := map[uint8]silence{}
 	for _, s := range c.silences {
-		peer := s.peerOf(c.node)
-		healsAt[peer] = max(healsAt[peer], s.to)
-		if !s.heals {
-			healsAt[peer] = forever
+		if other, isKnown := last[s.peerOf(c.node)]; !isKnown || other.heals {
+			last[s.peerOf(c.node)] = s
 		}
 	}
 
-	rest := slices.DeleteFunc(slices.Clone(c.peers), func(id uint8) bool {
-		return healsAt[id] == forever
-	})
-	slices.SortStableFunc(rest, func(a, b uint8) int { return cmp.Compare(healsAt[a], healsAt[b]) })
-	for len(rest) > 0 {
-		end := 1
-		for end < len(rest) && healsAt[rest[end]]-healsAt[rest[0]] < reconnectTime {
-			end++
-		}
-		c.peers = rest[:end]
-		f := h.healingFact(c, healsAt[rest[end-1]])
+	healed := slices.DeleteFunc(slices.Clone(c.peers), func(id uint8) bool { return !last[id].heals })
+	slices.SortStableFunc(healed, func(a, b uint8) int { return byEnd(last[a].span, last[b].span) })
+	for _, peers := range divide(healed, func(a, b uint8) bool { return last[a].ending == last[b].ending }) {
+		c.peers = peers
+		f := h.healingFact(c, last[peers[len(peers)-1]].to)
 		f.ends = timeline.Unheard
 		all = append(all, f)
-		rest = rest[end:]
 	}
 	return all
 }

@@ -54,8 +54,7 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 		}
 	}
 
-	gone, rest := h.classifySilences()
-	for _, d := range gone {
+	for _, d := range h.gone {
 		isGone := d.contains(at) && !h.covers(d.node, at)
 		if isGone && isMember(d.node) && !slices.Contains(silent, d.node) {
 			silent = append(silent, d.node)
@@ -68,8 +67,8 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 	if len(silent) > 0 {
 		clauses = append(clauses, nodesText(silent, 0)+pick(silent, " is silent", " are silent"))
 	}
-	rest = slices.DeleteFunc(rest, func(s silence) bool { return !s.contains(at) })
-	for _, c := range groupByNode(rest, 0) {
+	broken := slices.DeleteFunc(slices.Clone(h.broken), func(s silence) bool { return !s.contains(at) })
+	for _, c := range groupByNode(broken, 0) {
 		clauses = append(clauses, c.state(0))
 	}
 	return clauses

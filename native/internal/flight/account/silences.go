@@ -20,6 +20,10 @@ type silence struct {
 	link
 	span
 	heals bool // it ends with a message, rather than with the recording or the membership
+
+	// The account and the timeline both group the unexplained silences by these numbers. Those that
+	// begin together have the same onset. If they also end together, they have the same ending.
+	onset, ending int
 }
 
 // findSilences finds the silences of all links whose receiver has a recording.
@@ -32,6 +36,41 @@ func (h *History) findSilences() {
 			h.findSilencesOfLink(n, peer, unite(suspicions[peer]))
 		}
 	}
+
+	h.unexplained = h.unexplainedSilences()
+	h.groupSilences()
+	h.findDisappearances()
+}
+
+// groupSilences numbers the onsets and the endings of the unexplained silences.
+func (h *History) groupSilences() {
+	beginTogether := func(first, s silence) bool { return s.from-first.from < h.patience }
+	endTogether := func(first, s silence) bool { return s.to-first.to < reconnectTime }
+
+	ending := 0
+	for onset, begun := range divide(h.unexplained, beginTogether) {
+		slices.SortStableFunc(begun, func(a, b silence) int { return byEnd(a.span, b.span) })
+		for _, ended := range divide(begun, endTogether) {
+			ending++
+			for i := range ended {
+				ended[i].onset = onset
+				ended[i].ending = ending
+			}
+		}
+	}
+}
+
+// divide cuts a list into parts, each of which has the items that belong with its first one.
+func divide[T any](all []T, belongs func(first, item T) bool) (parts [][]T) {
+	for len(all) > 0 {
+		end := 1
+		for end < len(all) && belongs(all[0], all[end]) {
+			end++
+		}
+		parts = append(parts, all[:end])
+		all = all[end:]
+	}
+	return parts
 }
 
 // suspicions returns the spans in which a node's failure detector suspected each peer.
@@ -111,7 +150,7 @@ func (h *History) findInitialSilences(n *node) {
 		// A node that is still joining can have old voters, or be refused by the new ones.
 		areVoters := slices.Contains(voters, peer) && slices.Contains(voters, n.Node)
 		if u.to > waiting.to && u.beats > 2*patienceInBeats && n.watched.includes(waiting) && areVoters {
-			h.addSilence(n, silence{link{peer, n.Node}, u.span, u.to != forever})
+			h.addSilence(n, silence{link: link{peer, n.Node}, span: u.span, heals: u.to != forever})
 		}
 	}
 }
@@ -178,7 +217,7 @@ func (h *History) unexplainedSilences() (rest []silence) {
 		for _, part := range s.without(unite(explained)) {
 			onset := span{part.from, part.from + h.patience}
 			if onset.to < part.to && onset.to <= h.period.to && !h.withholdsHeartbeats(s.sender, onset) {
-				rest = append(rest, silence{s.link, part, s.heals && part.to == s.to})
+				rest = append(rest, silence{link: s.link, span: part, heals: s.heals && part.to == s.to})
 			}
 		}
 	}
