@@ -70,7 +70,7 @@ func (b band) isTrue() bool {
 	case b.Kind == timeline.Paused:
 		return b.anyLife(b.id, b.isPaused)
 	case b.Kind == timeline.Unheard:
-		return all(b.Peers, func(peer uint8) bool { return b.isUnheardBy(paxos.NodeID(peer)) })
+		return allNodes(b.Peers, b.isUnheardBy)
 	case b.Kind == timeline.NoLeader:
 		return b.isOutage()
 	case b.Kind == timeline.NoQuorum:

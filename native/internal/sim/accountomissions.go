@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -47,9 +46,7 @@ func (v *accountView) isSaidBy(f requiredFault, line account.Line) bool {
 	names := func(id paxos.NodeID) bool { return slices.Contains(line.Nodes, uint8(id)) }
 	switch f.kind {
 	case timeline.Leading:
-		// The leader's number also appears in a hand-over, so the words decide.
-		isElection := strings.Contains(line.Text, " leads") || strings.Contains(line.Text, " became")
-		return isElection && names(f.id) && f.overlaps(v.around(at))
+		return line.Elections > 0 && names(f.id) && f.overlaps(v.around(at))
 	case timeline.Unheard:
 		// A line names either end of a link, and is dated by the beginning of the whole silence.
 		return line.Band == f.kind && !line.EndsBand && (names(f.id) || names(f.peer)) && at <= f.to

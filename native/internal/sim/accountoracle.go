@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -144,6 +142,9 @@ func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	first := v.lines[0].At
 	since := first + events.Time(random.Int64N(int64(history.End()-first)+1))
 	laterHeading := history.Account(since, account.MaxLines)[:1]
+	if !v.coversPeriod(v.lines[0]) || !v.coversPeriod(laterHeading[0]) {
+		return "the period is wrong: " + laterHeading[0].Text
+	}
 
 	for _, line := range slices.Concat(v.lines, laterHeading) {
 		if problem := v.checkLine(line); problem != "" {
@@ -175,35 +176,22 @@ func (v *accountView) timeOf(at events.Time) time.Duration {
 	return time.UnixMicro(int64(at)).Sub(simulationStartTime) - v.skew[v.nodes[0]]
 }
 
-var (
-	electionPattern = regexp.MustCompile(`(?i)^(?:node \d+ hands over, and )?node \d+ (?:leads|became the leader)`)
-	countedPattern  = regexp.MustCompile(`sums up other events .*? wins? (\d+) elections?\b`)
-	foldedPattern   = regexp.MustCompile(`elects a leader (\d+) times`)
-)
-
 // checkShortened checks that the short account lists or counts every election of the long one.
 func (v *accountView) checkShortened(short []account.Line) string {
 	if len(short) > account.MaxLines {
 		return fmt.Sprintf("the account has %d lines", len(short))
 	}
-	count := func(lines []account.Line) (elections int) {
+	count := func(lines []account.Line) (sum, most int) {
 		for _, line := range lines {
-			// A folded line counts all elections, including one that is listed too.
-			if folded := foldedPattern.FindStringSubmatch(line.Text); folded != nil {
-				elections, _ = strconv.Atoi(folded[1])
-				break
-			}
-			if counted := countedPattern.FindStringSubmatch(line.Text); counted != nil {
-				n, _ := strconv.Atoi(counted[1])
-				elections += n
-			} else if electionPattern.MatchString(line.Text) {
-				elections++
-			}
+			sum += line.Elections
+			most = max(most, line.Elections)
 		}
-		return elections
+		return sum, most
 	}
-	if count(short) != count(v.lines) {
-		return fmt.Sprintf("the short account has %d of %d elections", count(short), count(v.lines))
+	// A folded line counts all elections, including one that is listed too.
+	want, _ := count(v.lines)
+	if sum, most := count(short); sum != want && most != want {
+		return fmt.Sprintf("the short account has %d of %d elections", sum, want)
 	}
 	return ""
 }

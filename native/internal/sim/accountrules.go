@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
-// This file says when each kind of clause in an account is true.
+// This file says when each kind of claim in an account is true.
 
 const (
 	// sharedLineTime is how far apart the events can be that one line reports of several nodes.
@@ -63,12 +63,6 @@ func (c claim) isSilent(receiver, sender paxos.NodeID) bool {
 	return false
 }
 
-func (c claim) allPairs(holds func(a, b paxos.NodeID) bool) bool {
-	return all(c.nodes[0], func(a paxos.NodeID) bool {
-		return all(c.nodes[1], func(b paxos.NodeID) bool { return holds(a, b) })
-	})
-}
-
 // written returns the time for which the view must have the events of a process. A killed process
 // has not written its last events.
 func (v *accountView) written(l *processLife) interval {
@@ -78,64 +72,52 @@ func (v *accountView) written(l *processLife) interval {
 	return interval{l.recordedFrom, min(l.to, v.world.now) - time.Second}
 }
 
-// coversPeriod checks the times of day in the heading. A recording must have begun by the first one,
-// and the period must include the time at which each process wrote its first events.
-func (c claim) coversPeriod() bool {
-	last := c.lines[len(c.lines)-1]
-	var want []string
-	for _, at := range []account.Time{c.line.At, last.At} {
-		want = append(want, time.UnixMicro(int64(at)).UTC().Format(time.TimeOnly))
-	}
-
-	hasBegun := slices.ContainsFunc(c.lives, func(l *processLife) bool {
-		return c.isRecorded(l) && l.recordedFrom <= c.at+c.slack
+// coversPeriod checks that a recording has begun by the time of a heading, and that the period includes
+// the time at which each process wrote its first events.
+func (v *accountView) coversPeriod(heading account.Line) bool {
+	end := v.timeOf(v.lines[len(v.lines)-1].At)
+	hasBegun := slices.ContainsFunc(v.lives, func(l *processLife) bool {
+		return v.isRecorded(l) && l.recordedFrom <= v.timeOf(heading.At)+v.slack
 	})
-	isIncluded := all(c.lives, func(l *processLife) bool {
-		w := c.written(l)
-		return w.from > w.to || c.timeOf(last.At)+c.slack >= w.from
+	isIncluded := all(v.lives, func(l *processLife) bool {
+		w := v.written(l)
+		return w.from > w.to || end+v.slack >= w.from
 	})
-	return hasBegun && isIncluded && c.timeOf(last.At) <= c.world.now+c.slack &&
-		slices.Equal(want, timeOfDayPattern.FindAllString(c.text, -1))
+	return hasBegun && isIncluded && end <= v.world.now+v.slack
 }
 
 // hasEarlierLine checks that the account of all recordings has a line at the time that is named.
 func (c claim) hasEarlierLine() bool {
-	const precision = 100 * time.Millisecond
-	const day = 24 * time.Hour
-	named := c.at - (day-c.times[0])%day
-	return slices.ContainsFunc(c.lines, func(line account.Line) bool {
-		return line.Clock != "" && (c.timeOf(line.At)-named).Abs() <= precision
-	})
+	return slices.ContainsFunc(c.lines, func(line account.Line) bool { return line.Clock != "" && line.At == c.By })
 }
 
 // sharesNoMessage checks that no two of the nodes were in contact for long while both were recorded.
 func (c claim) sharesNoMessage() bool {
-	return c.allPairs(func(a, b paxos.NodeID) bool {
+	return allNodes(c.Nodes, func(a paxos.NodeID) bool {
 		return !c.anyLife(a, func(sender *processLife) bool {
 			sending := c.written(sender)
 			sending.from += time.Second + c.longestDelay(sending)
-			return c.heard(b, a, sending)
+			return c.heard(c.peer(), a, sending)
 		})
 	})
 }
 
 func (c claim) lacksRecording() bool {
-	return all(c.nodes[0], func(id paxos.NodeID) bool {
-		return c.world.machines[id] != nil && !slices.Contains(c.accountView.nodes, id)
+	return allNodes(c.Nodes, func(id paxos.NodeID) bool {
+		return c.world.machines[id] != nil && !slices.Contains(c.nodes, id)
 	})
 }
 
 func (c claim) ranOnOldDisk(l *processLife) bool { return l.disk != c.world.machines[l.id].disk }
 
-func (c claim) namesFirstClock() bool { return c.nodes[0][0] == c.accountView.nodes[0] }
+func (c claim) namesFirstClock() bool { return c.subject() == c.nodes[0] }
 
 func (c claim) isClockOff() bool {
-	ahead := c.skew[c.nodes[0][0]] - c.skew[c.accountView.nodes[0]]
-	if strings.HasSuffix(c.text, "behind") {
+	ahead := c.skew[c.subject()] - c.skew[c.nodes[0]]
+	if c.Form == account.ClockIsBehind {
 		ahead = -ahead
 	}
-	// Long durations are rounded to seconds or minutes.
-	return (ahead - c.durations[0]).Abs() <= c.slack+c.durations[0]/100
+	return (ahead - c.Length.Least.Duration()).Abs() <= c.slack
 }
 
 func (c claim) startsEmpty(l *processLife) bool    { return c.isNow(l.from) && l.startedEmpty }
@@ -167,24 +149,20 @@ func (c claim) isKilled(l *processLife) bool {
 
 func (c claim) endsUnseen(l *processLife) bool {
 	c.slack += unwrittenTime
-	if !strings.Contains(c.text, "it happened") {
-		return c.isKilled(l)
-	}
-	if !strings.Contains(c.text, "and T") {
-		c.times = []time.Duration{foreverDuration}
-	}
-
 	latest := c
-	latest.at = min(max(l.to, c.at), c.at+c.times[0])
+	latest.at = max(l.to, c.at)
+	if c.By != account.Unlimited {
+		latest.at = min(latest.at, c.timeOf(c.By))
+	}
 	return latest.isKilled(l) || c.isKilled(l) ||
-		(l.to != foreverDuration && l.isPausedDuring(interval{c.at, latest.at}))
+		(l.to != foreverDuration && c.at < latest.at && l.isPausedDuring(interval{c.at, latest.at}))
 }
 
-func (c claim) haveSaid(message string) bool {
+func (c claim) haveSaid(nodes []uint8, message string) bool {
 	// The recording has escapes for quotation marks and line breaks, so compare only the beginning.
 	message, _, _ = strings.Cut(message, `"`)
 	message = message[:min(len(message), len("input/output error"))]
-	return all(c.subject, func(id paxos.NodeID) bool {
+	return allNodes(nodes, func(id paxos.NodeID) bool {
 		return c.anyLife(id, func(l *processLife) bool {
 			return l.overlaps(c.around(c.at)) && bytes.Contains(l.flightEvents, []byte(message))
 		})
@@ -193,7 +171,7 @@ func (c claim) haveSaid(message string) bool {
 
 // wasSilent allows for a slow link, which can still carry the messages of a paused or dead node.
 func (c claim) wasSilent() bool {
-	return all(c.nodes[0], func(id paxos.NodeID) bool {
+	return allNodes(c.Nodes, func(id paxos.NodeID) bool {
 		isActive := c.anyLife(id, func(l *processLife) bool {
 			now := interval{c.at - c.slack, c.at + c.slack}
 			return l.from <= now.from && now.to <= l.to && !l.isPausedDuring(now)
@@ -204,7 +182,7 @@ func (c claim) wasSilent() bool {
 
 // isHeardAgain checks that some peer hears a node, although another may still miss it.
 func (c claim) isHeardAgain() bool {
-	return all(c.nodes[0], func(id paxos.NodeID) bool { return c.everHeard(0, id, c.around(c.at)) })
+	return allNodes(c.Nodes, func(id paxos.NodeID) bool { return c.everHeard(0, id, c.around(c.at)) })
 }
 
 // hasShutDown reports whether a node is down at the time of a claim, and has recorded its shutdown.
@@ -222,13 +200,8 @@ func (c claim) hasShutDown(id paxos.NodeID) bool {
 		last.to+c.longestDelay(now) < c.at+heartbeatTime
 }
 
-func (c claim) follows() bool {
-	leader := c.nodes[0][0]
-	return c.leadsDuring(leader, c.around(c.at)) && all(c.subject, func(id paxos.NodeID) bool {
-		return c.anyLife(id, func(l *processLife) bool {
-			return l.overlaps(c.around(c.at)) && l.followsDuring(leader, interval{c.at, l.to})
-		})
-	})
+func (c claim) follows(l *processLife) bool {
+	return c.isLeading() && l.overlaps(c.around(c.at)) && l.followsDuring(c.peer(), interval{c.at, l.to})
 }
 
 func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {
@@ -239,14 +212,14 @@ func (v *accountView) leadsDuring(id paxos.NodeID, during interval) bool {
 	})
 }
 
-func (c claim) isLeading() bool { return c.leadsDuring(c.nodes[0][0], c.around(c.at)) }
+func (c claim) isLeading() bool { return c.leadsDuring(c.peer(), c.around(c.at)) }
 
-func (c claim) wasElected() bool { return c.leadsDuring(c.nodes[0][0], interval{0, c.at + c.slack}) }
+func (c claim) wasElected() bool { return c.leadsDuring(c.subject(), interval{0, c.at + c.slack}) }
 
 func (c claim) isElected() bool {
 	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
 		seen := interval{r.from, r.from + c.lateness(r)}
-		return r.life.id == c.nodes[0][0] && seen.overlaps(c.around(c.at))
+		return r.life.id == c.subject() && seen.overlaps(c.around(c.at))
 	})
 }
 
@@ -259,41 +232,38 @@ func (c claim) lateness(r *reign) time.Duration {
 	return maxHeartbeatGap + c.longestDelay(c.around(c.at))
 }
 
-func (c claim) handsOver() bool {
+func (c claim) takesOver() bool {
 	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
 		next := slices.IndexFunc(c.reigns, func(other *reign) bool {
-			return other.life.id == c.nodes[1][0] && other.ballot > r.ballot
+			return other.life.id == c.subject() && other.ballot > r.ballot
 		})
-		return r.life.id == c.nodes[0][0] && r.successor == c.nodes[1][0] && r.to <= c.at+c.slack &&
+		return r.life.id == c.peer() && r.successor == c.subject() && r.to <= c.at+c.slack &&
 			next >= 0 && c.reigns[next].overlaps(c.around(c.at))
 	})
 }
 
-// isOutage checks that no write has succeeded during an outage.
-func (c claim) isOutage(i interval) bool {
-	isTooLong := c.madeProgressWithin(interval{i.from + c.slack, i.to - c.slack})
-	return !isTooLong || strings.Contains(c.text, "up to")
-}
-
-// hadNoLeader also checks that an outage is not too short: some leader must have run before it.
+// hadNoLeader checks that no write has succeeded during an outage. It also checks that the outage is
+// not too short: some leader must have run before it.
 func (c claim) hadNoLeader() bool {
-	shortest := interval{c.at - c.durations[0], c.at}
+	certain := interval{c.at - c.Length.Least.Duration() + c.slack, c.at - c.slack}
 	for _, r := range c.reigns {
-		endsOutage := strings.HasPrefix(c.text, "after") && r.life.id == c.subject[0]
-		if endsOutage && r.from < shortest.to && c.at-r.from < c.lateness(r) {
-			shortest.to = r.from
+		endsOutage := c.Form == account.EndsOutage && r.life.id == c.subject()
+		if endsOutage && r.from < c.at && c.at-r.from < c.lateness(r) {
+			certain.to = min(certain.to, r.from-c.slack)
 		}
 	}
+	if isTooLong := c.madeProgressWithin(certain); isTooLong || c.Length.Most == account.Unlimited {
+		return !isTooLong
+	}
 
-	began := c.at - c.durations[strings.Count(c.text, "D")-1] // at the earliest
+	began := c.at - c.Length.Most.Duration() // at the earliest
 	before := interval{began - 2*c.slack - c.longestDelay(c.around(began)), began + c.slack}
-	wasLed := slices.ContainsFunc(c.reigns, func(r *reign) bool {
+	return slices.ContainsFunc(c.reigns, func(r *reign) bool {
 		isFrozen := slices.ContainsFunc(r.life.pauses, func(p interval) bool {
 			return p.from < before.from && p.to > before.to
 		})
 		return r.overlaps(before) && !isFrozen
 	})
-	return c.isOutage(shortest) && (wasLed || strings.Contains(c.text, "at least"))
 }
 
 // hasNoLeader checks that no leader has chosen a slot just now, and then gone on leading.
@@ -331,14 +301,14 @@ func (c claim) anyChange(holds func(old, now *paxos.Members) bool) bool {
 }
 
 func (c claim) changesVote() bool {
-	id := c.nodes[0][0]
+	id := c.subject()
 	return c.anyChange(func(old, now *paxos.Members) bool {
 		had := old.Voters().Has(id)
 		has := now.Voters().Has(id)
-		switch {
-		case strings.Contains(c.text, "becomes"):
+		switch c.Form {
+		case account.BecomesVoter:
 			return !had && has
-		case strings.Contains(c.text, "removed"):
+		case account.LosesVote:
 			return had && !has
 		}
 		return had && has && old.Life(id) != now.Life(id)
@@ -347,10 +317,12 @@ func (c claim) changesVote() bool {
 
 func (c claim) areVoters() bool {
 	return c.anyChange(func(_, now *paxos.Members) bool {
-		return now.Voters().Len() == len(c.nodes[0]) && all(c.nodes[0], now.Voters().Has)
+		return now.Voters().Len() == len(c.Nodes) && allNodes(c.Nodes, now.Voters().Has)
 	})
 }
 
 func (c claim) keepsVoters() bool {
-	return c.anyChange(func(old, now *paxos.Members) bool { return old.Voters() == now.Voters() })
+	return c.anyChange(func(old, now *paxos.Members) bool {
+		return old.Voters() == now.Voters() && now.Accept() == c.Quorum
+	})
 }

@@ -18,11 +18,13 @@
 // The work has three steps. The first reconstructs the history of the processes (processes.go,
 // endings.go), the links (silences.go), the voters (voters.go), the leaders (signs.go, leaders.go),
 // the outages (outages.go), the health conditions (conditions.go) and the commands (slow.go). The
-// second derives a list of facts (facts.go, cuts.go, reports.go). The third shortens that list, and
-// adds remarks about the whole period (fold.go, shorten.go, remarks.go).
+// second derives a list of facts (facts.go, cuts.go, reports.go), which claims.go puts into words.
+// The third shortens that list, and adds remarks about the whole period (fold.go, shorten.go,
+// remarks.go).
 //
-// The timeline comes from the result of the first step (bands.go, layout.go, labels.go). The
-// whole-node simulation checks its bands against the faults that it has caused.
+// The timeline (bands.go, layout.go, labels.go) and the replay of an election (elections.go) also
+// come from the result of the first step. The whole-node simulation checks all three against the
+// faults that it has caused.
 package account
 
 import (
@@ -56,11 +58,17 @@ type Line struct {
 	// MentionsEarlierFault is set in a heading that names a fault from before the account's period.
 	MentionsEarlierFault bool
 
-	// Band is the kind of band whose beginning or end the line announces, if any, and Nodes are its
-	// subjects. With these, the simulation compares the account with the timeline.
+	// The remaining fields state the text as facts, which the simulation checks.
+	Claims    []Claim
+	Nodes     []uint8 // the subjects of a line with a time
+	Leader    uint8   // is called the leader wherever a claim names it
+	Quotation string  // a text of the subjects
+	Elections int     // how many the line reports or counts
+	// Band is the kind of band whose beginning or end the line announces, if any.
 	Band     timeline.Kind
 	EndsBand bool
-	Nodes    []uint8
+
+	clock clockFormat
 }
 
 // A History is everything that can be concluded from the recordings of a cluster.
@@ -155,10 +163,7 @@ func (h *History) Account(since Time, maxLines int) []Line {
 	for _, f := range h.shorten(facts, maxLines-len(lines)-len(remarks), period) {
 		lines = append(lines, f.line(clock))
 	}
-	for _, text := range remarks {
-		lines = append(lines, Line{At: period.to, Text: text})
-	}
-	return lines
+	return append(lines, remarks...)
 }
 
 // periodFrom returns the period that an account or a timeline covers.

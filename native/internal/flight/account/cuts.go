@@ -91,24 +91,20 @@ func (h *History) silenceFacts() (all []*fact) {
 }
 
 func (h *History) disappearanceFacts(d *disappearance) []*fact {
-	// A single observer cannot tell whether it is the one that was cut off.
-	view := ""
-	if len(d.observers) == 1 && len(h.configAt(d.from).voters) > 2 {
-		view = ", as seen from " + nodeText(d.observers[0])
-	}
-	onset := h.fault(d.from, disappearances, d.node,
-		"{nodes} falls silent"+view, "{nodes} fall silent"+view)
+	onset := h.fault(d.from, disappearances, d.node, "{nodes} {falls|fall} silent")
 	onset.until = d.to
 	if d.isOlder {
-		onset.singular = "{nodes} is already silent" + view
-		onset.plural = "{nodes} are already silent" + view
+		onset.claims[0].Form = "{nodes} {is|are} already silent"
+	}
+	// A single observer cannot tell whether it is the one that was cut off.
+	if len(d.observers) == 1 && len(h.configAt(d.from).voters) > 2 {
+		onset.closing = ", as seen from " + nodeText(d.observers[0])
 	}
 	all := []*fact{onset}
 
 	// If its recording begins with its next start, that start has a line of its own.
 	if d.to != forever && !h.startsDuring(d.node, d.span) {
-		all = append(all, h.comeback(d.to, returns, d.node,
-			"{nodes} is heard again", "{nodes} are heard again"))
+		all = append(all, h.comeback(d.to, returns, d.node, IsHeardAgain))
 	}
 	return all
 }
@@ -189,14 +185,13 @@ func (c *cut) ends() (senders, receivers []uint8) {
 	return []uint8{c.node}, c.peers
 }
 
-// state describes a cut without the claim that its nodes are running. The leader may be 0.
-func (c *cut) state(leader uint8) string {
+// state describes a cut without the claim that its nodes are running.
+func (c *cut) state() Claim {
 	if c.isUnheard && c.isDeaf {
-		return nodesText([]uint8{c.node}, leader) + " has no contact with " + nodesText(c.peers, leader)
+		return Claim{Form: "{nodes} has no contact with {peers}", Nodes: []uint8{c.node}, Peers: c.peers}
 	}
 	senders, receivers := c.ends()
-	return nodesText(receivers, leader) + pick(receivers, " hears", " hear") + " nothing from " +
-		nodesText(senders, leader)
+	return Claim{Form: "{nodes} {hears|hear} nothing from {peers}", Nodes: receivers, Peers: senders}
 }
 
 func (h *History) cutFact(c cut) *fact {
@@ -206,20 +201,19 @@ func (h *History) cutFact(c cut) *fact {
 		until = max(until, s.to)
 	}
 
-	f := h.fault(at, cuts, c.node, "", "")
+	f := h.fault(at, cuts, c.node, "{nodes} {keeps|keep} running, but {loses|lose} contact with {peers}")
 	f.until = until
 	if c.isUnheard && c.isDeaf {
-		peers := nodesText(c.peers, f.leader)
-		f.singular = "{nodes} keeps running, but loses contact with " + peers
-		f.plural = "{nodes} keep running, but lose contact with " + peers
+		f.claims[0].Peers = c.peers
 		return f
 	}
 
-	f.singular = c.state(f.leader)
+	f.claims[0] = c.state()
+	f.isShared = false
 	senders, _ := c.ends()
 	isUnknown := func(id uint8) bool { return !h.keepsRunning(id, at) }
 	if !slices.ContainsFunc(senders, isUnknown) {
-		f.singular += pick(senders, ", which keeps running", ", which keep running")
+		f.claims = append(f.claims, Claim{Form: ", which {keeps|keep} running", Nodes: senders})
 	}
 	return f
 }
@@ -256,15 +250,13 @@ func (h *History) healingFacts(c cut) (all []*fact) {
 
 func (h *History) healingFact(c cut, at Time) *fact {
 	if c.isUnheard && c.isDeaf {
-		with := " in contact with " + nodesText(c.peers, 0) + " again"
-		return h.comeback(at, returns, c.node, "{nodes} is"+with, "{nodes} are"+with)
+		f := h.comeback(at, returns, c.node, "{nodes} {is|are} in contact with {peers} again")
+		f.claims[0].Peers = c.peers
+		return f
 	}
 
 	senders, receivers := c.ends()
-	return &fact{
-		at:       at,
-		topic:    returns,
-		nodes:    receivers,
-		singular: "{nodes}" + pick(receivers, " hears ", " hear ") + nodesText(senders, 0) + " again",
-	}
+	f := newFact(at, returns, receivers, "{nodes} {hears|hear} {peers} again")
+	f.claims[0].Peers = senders
+	return f
 }

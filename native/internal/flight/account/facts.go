@@ -42,20 +42,21 @@ type fact struct {
 	topic  topic
 	nodes  []uint8
 	leader uint8 // is named as the leader, if it is among the nodes
-	// singular and plural are the clause about one node and about several. In them, {nodes} stands
-	// for the nodes, and {by} for the time by.
-	singular, plural string
-	by               Time
-	quotation        string // follows the clause, and is a node's own text
-	closing          string // follows the quotation, and may contain {by}
+	// claims are the clauses. One without nodes of its own is about those of the fact.
+	claims    []Claim
+	by        Time
+	quotation string // follows the claims, and is a node's own text
+	closing   string // follows the quotation, and may contain {by}
 
 	until     Time          // when a fault ends, if that is known
 	count     int           // the number of episodes in a health report
+	elections int           // the number that it reports or counts
 	condition health.Name   // of a health report
 	ends      timeline.Kind // the kind of band that a return ends, if any
 	folded    []*fact       // the repetitions that it stands for
 
 	isFault        bool // it is the onset of a fault, or a change, rather than a consequence
+	isShared       bool // equal facts about other nodes may join it
 	isKill         bool // the parent process has seen a signal end the node
 	isCritical     bool // it is a critical condition, or an error that has stopped a node
 	beginsIncident bool
@@ -73,21 +74,41 @@ var bandsByTopic = map[topic]timeline.Kind{
 }
 
 func (f *fact) line(clock clockFormat) Line {
-	return Line{
+	l := Line{
 		At:             f.at,
 		Clock:          clock(f.at),
-		Text:           f.sentence(clock),
 		BeginsIncident: f.beginsIncident,
+		Nodes:          f.nodes,
+		Leader:         f.leader,
+		Quotation:      f.quotation,
+		Elections:      f.elections,
 		Band:           cmp.Or(f.ends, bandsByTopic[f.topic]),
 		EndsBand:       f.ends != "",
-		Nodes:          f.nodes,
+		clock:          clock,
 	}
+
+	var clauses []string
+	for _, c := range f.claims {
+		if c.Nodes == nil {
+			c.Nodes = f.nodes
+		}
+		c.By = f.by
+		clauses = append(clauses, l.say(c))
+	}
+	text := strings.ReplaceAll(strings.Join(clauses, ""), ",,", ",")
+	if f.topic == membershipChanges {
+		text = clausesText(clauses)
+	}
+	if f.quotation != "" {
+		text += " " + quote(f.quotation)
+	}
+	l.Text = sentence(text + strings.ReplaceAll(f.closing, "{by}", clock(f.by)))
+	return l
 }
 
-func (f *fact) sentence(clock clockFormat) string {
-	fill := strings.NewReplacer("{nodes}", nodesText(f.nodes, f.leader), "{by}", clock(f.by))
-	clause := fill.Replace(pick(f.nodes, f.singular, cmp.Or(f.plural, f.singular)))
-	return sentence(strings.ReplaceAll(clause, ",,", ",") + f.quotation + fill.Replace(f.closing))
+// newFact returns a fact with one claim. Its nodes may be nil.
+func newFact(at Time, t topic, nodes []uint8, form Form) *fact {
+	return &fact{at: at, topic: t, nodes: nodes, claims: []Claim{{Form: form}}}
 }
 
 func (f *fact) isStartOrEnd() bool {
@@ -98,25 +119,22 @@ func (f *fact) isStartOrEnd() bool {
 func (f *fact) isInterruption() bool { return shutdowns <= f.topic && f.topic <= cuts }
 
 // fault returns the fact that a fault begins at a node.
-func (h *History) fault(at Time, t topic, id uint8, singular, plural string) *fact {
-	return &fact{
-		at:       at,
-		topic:    t,
-		nodes:    []uint8{id},
-		leader:   h.leaderAt(at),
-		singular: singular,
-		plural:   plural,
-		isFault:  true,
-	}
+func (h *History) fault(at Time, t topic, id uint8, form Form) *fact {
+	f := newFact(at, t, []uint8{id}, form)
+	f.leader = h.leaderAt(at)
+	f.isFault = true
+	f.isShared = true
+	return f
 }
 
 // comeback returns the fact that a node is back, and names the leader that it then follows.
-func (h *History) comeback(at Time, t topic, id uint8, singular, plural string) *fact {
+func (h *History) comeback(at Time, t topic, id uint8, form Form) *fact {
+	f := newFact(at, t, []uint8{id}, form)
+	f.isShared = true
 	if leader := h.leaderFollowedBy(id, at); leader != 0 {
-		singular += ", and follows " + nodeText(leader)
-		plural += ", and follow " + nodeText(leader)
+		f.claims = append(f.claims, Claim{Form: Follows, Peers: []uint8{leader}})
 	}
-	return &fact{at: at, topic: t, nodes: []uint8{id}, singular: singular, plural: plural}
+	return f
 }
 
 // facts returns all facts, in the order of their times. The account will begin at since.
@@ -166,14 +184,13 @@ func (h *History) placeQuorumLosses(all []*fact) {
 
 // combine joins the facts that say the same about different nodes at about the same time.
 func combine(all []*fact) (combined []*fact) {
-	type wording struct{ clause, quotation string }
-	latest := map[wording]*fact{}
+	latest := map[string]*fact{}
 	lastChange := map[uint8]Time{} // when each node has last started, won an election or ended
 	for _, f := range all {
-		key := wording{f.plural, f.quotation}
+		key := f.wording()
 		same := latest[key]
 		// Moving a fact before the start, the election or the end of its process would reverse their order.
-		isNear := same != nil && f.plural != "" && f.at-same.at < simultaneous &&
+		isNear := same != nil && f.isShared && f.at-same.at < simultaneous &&
 			lastChange[f.nodes[0]] <= same.at
 		if f.isStartOrEnd() || f.topic == elections {
 			lastChange[f.nodes[0]] = f.at
@@ -191,94 +208,91 @@ func combine(all []*fact) (combined []*fact) {
 	return combined
 }
 
+// wording is equal for facts that differ only in their nodes and times.
+func (f *fact) wording() (key string) {
+	for _, c := range f.claims {
+		key += fmt.Sprint(c.Form, c.Peers)
+	}
+	return key + f.quotation + f.closing
+}
+
 func (h *History) startFacts(n *node, p *process, followsAnother bool) []*fact {
 	isFounder := (h.isFounding(p.start) && h.isFounder(n.Node)) ||
 		(!followsAnother && n.votesInFirstConfig(p))
 
-	var f *fact
+	form := StartsWithData
+	t := starts
 	switch {
 	case p.beginning == beganEarlier:
 		return nil
 	case p.beginning == beganEmpty && isFounder:
-		f = h.comeback(p.start, emptyStarts, n.Node,
-			"{nodes} starts without any data, as in a new cluster",
-			"{nodes} start without any data, as in a new cluster")
+		form, t = StartsNewCluster, emptyStarts
 	case p.beginning == beganEmpty:
-		f = h.comeback(p.start, emptyStarts, n.Node,
-			"{nodes} starts without any data, as on a new disk",
-			"{nodes} start without any data, as on new disks")
-		f.isFault = true
+		form, t = StartsOnNewDisk, emptyStarts
 	case followsAnother:
-		f = h.comeback(p.start, starts, n.Node, "{nodes} starts again", "{nodes} start again")
-	default:
-		f = h.comeback(p.start, starts, n.Node,
-			"{nodes} starts with its existing data", "{nodes} start with their existing data")
-		f.isFault = true
+		form = StartsAgain
 	}
+
+	f := h.comeback(p.start, t, n.Node, form)
+	// No earlier line reports the fault behind these starts.
+	f.isFault = form == StartsOnNewDisk || form == StartsWithData
 	return []*fact{f}
 }
 
+// linesByEnding holds the topic and the form of each known ending.
+var linesByEnding = map[ending]struct {
+	topic topic
+	form  Form
+}{
+	stopped:       {shutdowns, ShutsDown},
+	killed:        {deaths, "{nodes} {is|are} killed"},
+	exited:        {deaths, "{nodes} {exits|exit} without recording a shutdown"},
+	witnessed:     {deaths, SeemsKilled},
+	unwitnessed:   {deaths, EndsUnseen},
+	superseded:    {deaths, EndsUnseen},
+	endedOrCopied: {lastLines, EndsOrIsCopied},
+	frozen:        {pauses, "{nodes} {falls|fall} silent and {records|record} nothing more, as if paused"},
+}
+
 func (h *History) endFacts(n *node, p *process) []*fact {
-	end := func(t topic, singular, plural string) *fact {
-		return h.fault(p.endsAt, t, n.Node, singular, plural)
+	line, isKnown := linesByEnding[p.ending]
+	if !isKnown {
+		return nil
+	}
+
+	within := span{p.endsAt, p.endsBy}
+	if p.ending == superseded {
+		// The peers have heard the node later, but perhaps a process whose recording is lost.
+		within = span{p.last, p.returnsAt}
+	}
+	f := h.fault(within.from, line.topic, n.Node, line.form)
+	f.by = within.to
+	f.until = p.returnsAt
+	f.isFault = p.ending != endedOrCopied
+	f.isKill = p.ending == killed
+	if p.stopError != "" {
+		f.claims[0].Form = StopsWithError
+		f.quotation = p.stopError
+		f.isCritical = true
 	}
 
 	// An idle node records only one line a minute.
-	when := ""
 	switch {
-	case p.endsBy == p.endsAt:
-	case p.endsBy == forever:
-		when = ". It happened at this time or later"
-	case n.processAt(p.endsBy) != p:
-		when = ". It happened between this time and the next start"
+	case within.length() == 0:
+	case within.to == forever:
+		f.closing = ". It happened at this time or later"
+	case n.processAt(within.to) != p:
+		f.closing = ". It happened between this time and the next start"
 	default:
-		when = ". It happened between this time and {by}"
+		f.closing = ". It happened between this time and {by}"
 	}
-
-	var f *fact
-	switch p.ending {
-	case unknownEnding:
-		return nil
-	case stopped:
-		f = end(shutdowns, "{nodes} shuts down", "{nodes} shut down")
-		if p.stopError != "" {
-			f = end(shutdowns, "{nodes} stops with the error ", "{nodes} stop with the error ")
-			f.quotation = quote(p.stopError)
-			f.isCritical = true
-		}
-	case killed:
-		f = end(deaths, "{nodes} is killed", "{nodes} are killed")
-		f.isKill = true
-	case exited:
-		f = end(deaths, "{nodes} exits without recording a shutdown",
-			"{nodes} exit without recording a shutdown")
-	case witnessed:
-		f = end(deaths, "{nodes} falls silent without recording a shutdown, as if killed",
-			"{nodes} fall silent without recording a shutdown, as if killed")
-	case unwitnessed:
-		how := " without a shutdown, as in a crash or a power cut" + when
-		f = end(deaths, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
-	case superseded:
-		// The peers have heard the node later, but perhaps a process whose recording is lost.
-		how := " without a shutdown, as in a crash or a power cut. It happened between this time and the next start"
-		f = h.fault(p.last, deaths, n.Node, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
-	case endedOrCopied:
-		how := " without a shutdown. That means a crash or a power cut, unless the files are copies" + when
-		f = end(lastLines, "the recording of {nodes} ends"+how, "the recordings of {nodes} end"+how)
-		f.isFault = false
-	case frozen:
-		f = end(pauses, "{nodes} falls silent and records nothing more, as if paused",
-			"{nodes} fall silent and record nothing more, as if paused")
-	}
-	f.by = p.endsBy
-	f.until = p.returnsAt
 	return []*fact{f}
 }
 
 func (h *History) pauseFacts(n *node) (all []*fact) {
 	for _, pause := range n.pauses {
-		how := " nothing for " + durationText(pause.length()) + ", as if paused"
-		onset := h.fault(pause.from, pauses, n.Node, "{nodes} records"+how, "{nodes} record"+how)
+		onset := h.fault(pause.from, pauses, n.Node, "{nodes} {records|record} nothing")
+		onset.closing = " for " + durationText(pause.length()) + ", as if paused"
 		onset.until = pause.to
 		all = append(all, onset)
 
@@ -287,8 +301,7 @@ func (h *History) pauseFacts(n *node) (all []*fact) {
 		}
 		// After a pause that nobody has noticed, there is nothing to return from.
 		if h.termAt(pause.from) != h.termAt(pause.to) || pause.length() > 2*h.patience {
-			end := h.comeback(pause.to, returns, n.Node,
-				"{nodes} continues without a restart", "{nodes} continue without a restart")
+			end := h.comeback(pause.to, returns, n.Node, "{nodes} {continues|continue} without a restart")
 			end.ends = timeline.Paused
 			all = append(all, end)
 		}
@@ -302,7 +315,7 @@ func (h *History) leaderFacts() (all []*fact) {
 			continue // the recordings begin during this term
 		}
 
-		clause := "{nodes} leads"
+		f := newFact(h.electionTime(t), elections, []uint8{t.leader()}, IsElected)
 		outage, hadOutage := h.outageEndingAt(t.from)
 		switch {
 		case i > 0 && h.terms[i-1].leader() == t.leader():
@@ -311,36 +324,41 @@ func (h *History) leaderFacts() (all []*fact) {
 			if isSeamless || t.from-h.terms[i-1].to < h.patience && !hadOutage {
 				continue
 			}
-			clause += " again"
+			f.claims[0].Form = IsElectedAgain
 		case i > 0 && h.terms[i-1].isHandedTo(t):
-			clause = nodeText(h.terms[i-1].leader()) + " hands over, and " + clause
+			f.claims[0] = Claim{Form: TakesOver, Peers: []uint8{h.terms[i-1].leader()}}
 		}
 
+		length := outage.bounds()
+		// This outage has an upper limit, because the previous leader was working at some time.
+		if outage.mayBeLonger && outage.longest >= minPatience {
+			length.Most = outage.longest
+		}
 		if !t.isDated {
 			// The evidence may be a stale message, so the node may have lost the leadership since.
-			clause = "{nodes} became the leader at this time or earlier"
-		} else if length := outage.textAtElection(); hadOutage && length != "" {
-			clause += ", after " + length + " without a working leader"
+			f.claims[0] = Claim{Form: WasElected}
+		} else if hadOutage && length.text() != "" {
+			f.claims = append(f.claims, Claim{Form: EndsOutage, Length: length})
 		}
-		all = append(all, &fact{
-			at:       h.electionTime(t),
-			topic:    elections,
-			nodes:    []uint8{t.leader()},
-			singular: clause,
-			// After an outage, the fault that caused it begins the incident.
-			isFault: !h.isFounding(t.from) && outage.length() < h.patience,
-		})
+
+		f.elections = 1
+		// After an outage, the fault that caused it begins the incident.
+		f.isFault = !h.isFounding(t.from) && outage.length() < h.patience
+		all = append(all, f)
 	}
 	return all
 }
 
 func (h *History) quorumFacts() (all []*fact) {
 	for _, o := range h.quorumLosses() {
-		clause := "the cluster has no quorum for " + o.text()
+		f := newFact(o.from, quorumLosses, nil, "the cluster has no quorum")
+		f.closing = " for " + o.text()
 		if o.to == h.period.to {
-			clause = "the cluster has no quorum from here to the end of the trace"
+			f.closing = " from here to the end of the trace"
 		}
-		all = append(all, &fact{at: o.from, topic: quorumLosses, singular: clause, until: o.to, isFault: true})
+		f.until = o.to
+		f.isFault = true
+		all = append(all, f)
 	}
 	return all
 }
@@ -351,33 +369,31 @@ func (h *History) membershipFacts() (all []*fact) {
 			continue
 		}
 
-		clause := "the voters are now " + nodesText(c.voters, 0)
+		claims := []Claim{{Form: AreVoters, Nodes: c.voters}}
 		if previous := &h.configs[i-1]; !previous.isGuessed && previous.era+1 == c.era {
-			clause = describeChange(previous, &c)
+			claims = describeChange(previous, &c)
 		}
-		all = append(all, &fact{at: c.from, topic: membershipChanges, singular: clause, isFault: true})
+		all = append(all, &fact{at: c.from, topic: membershipChanges, claims: claims, isFault: true})
 	}
 	return all
 }
 
-func describeChange(old, now *config) string {
-	var changes []string
+func describeChange(old, now *config) (changes []Claim) {
 	for _, id := range now.voters {
 		if disk, wasVoter := old.disks[id]; !wasVoter {
-			changes = append(changes, nodeText(id)+" becomes a voter")
+			changes = append(changes, Claim{Form: BecomesVoter, Nodes: []uint8{id}})
 		} else if disk != now.disks[id] {
-			changes = append(changes, nodeText(id)+" gets its vote back, on a new disk")
+			changes = append(changes, Claim{Form: RegainsVote, Nodes: []uint8{id}})
 		}
 	}
 	for _, id := range old.voters {
 		if !slices.Contains(now.voters, id) {
-			changes = append(changes, nodeText(id)+" is removed from the voters")
+			changes = append(changes, Claim{Form: LosesVote, Nodes: []uint8{id}})
 		}
 	}
 
 	if len(changes) == 0 {
-		return fmt.Sprintf("the configuration changes, and a write needs %d of the same voters",
-			now.accept)
+		return []Claim{{Form: KeepVotes, Quorum: now.accept}}
 	}
-	return clausesText(changes)
+	return changes
 }

@@ -10,50 +10,50 @@ import (
 // minRepetitions is the number of similar facts from which one line can stand for all of them.
 const minRepetitions = 3
 
-// briefClauses holds the singular and the plural that describe any fact of a topic.
-var briefClauses = [omissions][2]string{
-	emptyStarts:       {"{nodes} starts without any data", "{nodes} start without any data"},
-	starts:            {"{nodes} starts", "{nodes} start"},
-	returns:           {"{nodes} regains contact", "{nodes} regain contact"},
-	elections:         {"the cluster elects a leader", ""},
-	membershipChanges: {"the membership changes", ""},
-	reports:           {"{nodes} reports a health condition", "{nodes} report health conditions"},
-	shutdowns:         {"{nodes} shuts down", "{nodes} shut down"},
-	deaths:            {"{nodes} ends without a shutdown", "{nodes} end without a shutdown"},
-	lastLines:         {"the recording of {nodes} ends", "the recordings of {nodes} end"},
-	pauses:            {"{nodes} pauses", "{nodes} pause"},
-	disappearances:    {"{nodes} falls silent", "{nodes} fall silent"},
-	cuts:              {"{nodes} loses contact with a peer", "{nodes} lose contact with a peer"},
-	quorumLosses:      {"the cluster loses its quorum", ""},
-	slowPeriods:       {"commands become slow", ""},
+// briefForms describe any fact of a topic.
+var briefForms = [omissions]Form{
+	emptyStarts:       "{nodes} {starts|start} without any data",
+	starts:            "{nodes} {starts|start}",
+	returns:           "{nodes} {regains|regain} contact",
+	elections:         "the cluster elects a leader",
+	membershipChanges: "the membership changes",
+	reports:           "{nodes} {reports a health condition|report health conditions}",
+	shutdowns:         ShutsDown,
+	deaths:            "{nodes} {ends|end} without a shutdown",
+	lastLines:         "the {recording|recordings} of {nodes} {ends|end}",
+	pauses:            "{nodes} {pauses|pause}",
+	disappearances:    "{nodes} {falls|fall} silent",
+	cuts:              "{nodes} {loses|lose} contact with a peer",
+	quorumLosses:      "the cluster loses its quorum",
+	slowPeriods:       "commands become slow",
 }
 
 // unfoldedTopics have facts that differ too much for one line to stand for several. Health reports
 // count their own repetitions.
 var unfoldedTopics = []topic{membershipChanges, reports, lastLines, slowPeriods, observations}
 
-// brief returns the singular and the plural that describe a fact without its details.
-func (f *fact) brief() [2]string {
+// brief describes a fact without its details.
+func (f *fact) brief() Form {
 	if f.isKill || f.topic == observations {
-		return [2]string{f.singular, f.plural}
+		return f.claims[0].Form
 	}
-	return briefClauses[f.topic]
+	return briefForms[f.topic]
 }
 
 // repetitions returns the groups of facts that say the same about the same nodes.
 func repetitions(facts []*fact) (groups [][]*fact) {
 	type subject struct {
-		clause, nodes, quotation string
+		form             Form
+		nodes, quotation string
 	}
 	index := map[subject]int{}
 	for _, f := range facts {
 		if slices.Contains(unfoldedTopics, f.topic) {
 			continue
 		}
-		clauses := f.brief()
-		key := subject{clause: clauses[0], quotation: f.quotation}
-		// A clause without a plural is about the whole cluster.
-		if clauses[1] != "" {
+		key := subject{form: f.brief(), quotation: f.quotation}
+		// Elections are counted together, whoever has won them.
+		if f.topic != elections {
 			key.nodes = nodesText(f.nodes, 0)
 		}
 
@@ -77,8 +77,7 @@ func (h *History) fold(group []*fact) *fact {
 		topic:     first.topic,
 		nodes:     first.nodes,
 		leader:    first.leader,
-		singular:  first.brief()[0],
-		plural:    first.brief()[1],
+		claims:    []Claim{{Form: first.brief()}},
 		quotation: first.quotation,
 		closing:   fmt.Sprintf(" %d times from here to {by}", len(group)),
 		by:        group[len(group)-1].at,
@@ -86,14 +85,14 @@ func (h *History) fold(group []*fact) *fact {
 	}
 	// Only a shutdown has a quotation, which is its error.
 	if first.quotation != "" {
-		f.singular = first.singular
-		f.plural = first.plural
+		f.claims = first.claims
 	}
 
 	for _, member := range group {
 		if member.leader != f.leader {
 			f.leader = 0
 		}
+		f.elections += member.elections
 		f.isFault = f.isFault || member.isFault
 		f.isCritical = f.isCritical || member.isCritical
 		f.beginsIncident = f.beginsIncident || member.beginsIncident

@@ -79,13 +79,9 @@ func (p *process) isSeenToExit() bool { return p.ending == killed || p.ending ==
 
 func (n *node) remarkFacts() (all []*fact) {
 	for _, r := range n.Observed.Remarks {
-		all = append(all, &fact{
-			at:       r.At - n.Ahead,
-			topic:    observations,
-			nodes:    []uint8{n.Node},
-			singular: r.Clause,
-			isFault:  r.IsFault,
-		})
+		f := newFact(r.At-n.Ahead, observations, []uint8{n.Node}, Form(r.Clause))
+		f.isFault = r.IsFault
+		all = append(all, f)
 	}
 	return all
 }
@@ -100,17 +96,13 @@ func (n *node) unrecordedExitFacts() (all []*fact) {
 			continue
 		}
 
-		verb := "exits"
+		form := Form("{nodes} exits")
 		if exit.IsKilled {
-			verb = "is killed"
+			form = "{nodes} is killed"
 		}
-		all = append(all, &fact{
-			at:       at,
-			topic:    observations,
-			nodes:    []uint8{n.Node},
-			singular: "{nodes} " + verb + ", and restarts later during a gap in its recording",
-			isFault:  true,
-		})
+		f := newFact(at, observations, []uint8{n.Node}, form+", and restarts later during a gap in its recording")
+		f.isFault = true
+		all = append(all, f)
 	}
 	return all
 }

@@ -23,24 +23,24 @@ func (h *History) heading(period span, earlier []*fact) Line {
 			from.Format(time.DateTime), to.Format(time.DateTime))
 	}
 
-	if len(earlier) > 0 {
-		if troubles := h.troublesAt(period.from); len(troubles) > 0 {
-			text += " At its beginning, " + clausesText(troubles) + "."
-		}
+	l := Line{At: period.from, Text: text}
+	if troubles := h.troublesAt(period.from); len(earlier) > 0 && len(troubles) > 0 {
+		l.Text += " At its beginning, " + clausesText(l.sayAll(troubles)) + "."
 	}
 
 	for _, f := range slices.Backward(earlier) {
 		if f.isFault {
-			when := clockFor(span{f.at, period.to})(f.at)
-			text += " The recordings also hold an earlier fault or change, at " + when + "."
-			return Line{At: period.from, Text: text, MentionsEarlierFault: true}
+			l.clock = clockFor(span{f.at, period.to})
+			l.Text += l.say(Claim{Form: HasEarlierFault, By: f.at})
+			l.MentionsEarlierFault = true
+			break
 		}
 	}
-	return Line{At: period.from, Text: text}
+	return l
 }
 
-// troublesAt returns a clause for each lasting fault at the given time.
-func (h *History) troublesAt(at Time) (clauses []string) {
+// troublesAt returns a claim for each lasting fault at the given time.
+func (h *History) troublesAt(at Time) (claims []Claim) {
 	isMember := func(id uint8) bool { return h.removalOf(id, at) > at }
 	var down, silent []uint8
 	for _, n := range h.nodes {
@@ -62,30 +62,32 @@ func (h *History) troublesAt(at Time) (clauses []string) {
 	}
 
 	if len(down) > 0 {
-		clauses = append(clauses, nodesText(down, 0)+pick(down, " is down", " are down"))
+		claims = append(claims, Claim{Form: IsDown, Nodes: down})
 	}
 	if len(silent) > 0 {
-		clauses = append(clauses, nodesText(silent, 0)+pick(silent, " is silent", " are silent"))
+		claims = append(claims, Claim{Form: IsSilent, Nodes: silent})
 	}
 	broken := slices.DeleteFunc(slices.Clone(h.broken), func(s silence) bool { return !s.contains(at) })
 	for _, c := range groupByNode(broken, 0) {
-		clauses = append(clauses, c.state(0))
+		claims = append(claims, c.state())
 	}
-	return clauses
+	return claims
 }
 
 // closingRemarks describes the end of the period, and says what limits the account.
-func (h *History) closingRemarks(period span, facts []*fact) []string {
-	remarks := []string{
-		h.outcome(period, facts),
-		sentencesText(h.missingRecordings(period), h.lateRecordings(period), h.incompleteConditions(period)),
-		h.clockRemark(period),
-	}
-	return slices.DeleteFunc(remarks, func(text string) bool { return text == "" })
+func (h *History) closingRemarks(period span, facts []*fact) []Line {
+	limits := Line{At: period.to}
+	limits.Text = sentencesText(
+		limits.sayOf(h.nodesWithoutRecording(period), LacksRecording),
+		limits.sayOf(h.nodesWithLateRecording(period), BeginsWithNewDisk),
+		h.incompleteConditions(period))
+
+	remarks := []Line{h.outcome(period, facts), limits, h.clockRemark(period)}
+	return slices.DeleteFunc(remarks, func(l Line) bool { return l.Text == "" })
 }
 
 // outcome says how the period ends. If nothing has happened, it also says what that does not prove.
-func (h *History) outcome(period span, facts []*fact) string {
+func (h *History) outcome(period span, facts []*fact) Line {
 	troubles := slices.Concat(h.troublesAt(period.to), h.lastingConditions())
 
 	// The last line may be about recordings that end together, in which case nobody leads any more.
@@ -93,30 +95,31 @@ func (h *History) outcome(period span, facts []*fact) string {
 	if len(facts) > 0 && facts[len(facts)-1].topic == lastLines {
 		when = "Until then, "
 	}
-	text := when + clausesText(slices.Insert(slices.Clone(troubles), 0, h.leadershipAt(period.to))) + "."
+	l := Line{At: period.to}
+	l.Text = when + clausesText(l.sayAll(append([]Claim{h.leadershipAt(period.to)}, troubles...))) + "."
 
 	hasNews := slices.ContainsFunc(facts, func(f *fact) bool { return f.isFault || f.topic == reports })
 	isUneventful := !hasNews && len(troubles) == 0 && len(h.troublesAt(period.from)) == 0 &&
 		h.serviceAt(period.to) == led && h.timeWithoutLeader(period).length() <= h.patience
 	if isUneventful {
-		text += " The recordings contain no lasting silence, slowness or health condition." +
+		l.Text += " The recordings contain no lasting silence, slowness or health condition." +
 			" They do not show whether clients were served."
 	}
-	return text
+	return l
 }
 
-// leadershipAt returns a clause that names the leader at the end of the recordings.
-func (h *History) leadershipAt(end Time) string {
+// leadershipAt names the leader at the end of the recordings.
+func (h *History) leadershipAt(end Time) Claim {
 	switch h.serviceAt(end) {
 	case led:
-		return nodeText(h.termAt(end).leader()) + " leads"
+		return Claim{Form: LeadsAtEnd, Peers: []uint8{h.termAt(end).leader()}}
 	case unknownService:
-		return "the recordings show no working leader"
+		return Claim{Form: ShowsNoLeader}
 	}
 	if o, ok := h.outageEndingAt(end); ok && o.length() > h.patience && o.text() != "" {
-		return "there has been no working leader for " + o.text()
+		return Claim{Form: HasHadNoLeader, Length: o.bounds()}
 	}
-	return "there is no working leader"
+	return Claim{Form: HasNoLeader}
 }
 
 // nodesWithoutRecording returns the nodes that take part in a period, but have no recording.
@@ -140,22 +143,9 @@ func (h *History) nodesWithoutRecording(period span) []uint8 {
 	return slices.Collect(maps.Keys(missing))
 }
 
-// missingRecordings says how to add the recordings that a period lacks.
-func (h *History) missingRecordings(period span) string {
-	nodes := h.nodesWithoutRecording(period)
-	if len(nodes) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(pick(nodes,
-		"The recording of %s is missing, so the trace shows only what its peers heard. To add it, pass its data directory, or copies of its flight-* files, to `synod trace`.",
-		"The recordings of %s are missing, so the trace shows only what their peers heard. To add them, pass their data directories, or copies of their flight-* files, to `synod trace`."),
-		nodesText(nodes, 0))
-}
-
-// lateRecordings names the nodes that are heard in a period before they start with a new disk. Their
-// earlier recordings were on the old one.
-func (h *History) lateRecordings(period span) string {
-	var nodes []uint8
+// nodesWithLateRecording returns the nodes that are heard in a period before they start with a new
+// disk. Their earlier recordings were on the old one.
+func (h *History) nodesWithLateRecording(period span) (nodes []uint8) {
 	for _, n := range h.nodes {
 		first := n.processes[0]
 		wasHeard := h.firstHeard(n.Node, span{period.from, first.start - h.patience}, anyMessage) != forever
@@ -163,30 +153,25 @@ func (h *History) lateRecordings(period span) string {
 			nodes = append(nodes, n.Node)
 		}
 	}
-	if len(nodes) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(pick(nodes,
-		"The recording of %s begins with its new disk, so until then the trace shows only what its peers heard.",
-		"The recordings of %s begin with their new disks, so until then the trace shows only what their peers heard."),
-		nodesText(nodes, 0))
+	return nodes
 }
 
 // clockRemark says how the clocks of the nodes differ, if they do.
-func (h *History) clockRemark(period span) string {
+func (h *History) clockRemark(period span) Line {
+	l := Line{At: period.to}
+	first := []uint8{h.nodes[0].Node}
 	var offsets, sentences []string
 	for _, n := range h.nodes {
-		switch {
+		switch id := []uint8{n.Node}; {
 		case slices.Contains(h.clocks.Uncompared, n.Node):
 		case n.Ahead >= minClockOffset:
-			offsets = append(offsets, "that of "+nodeText(n.Node)+" is "+durationText(n.Ahead)+" ahead")
+			offsets = append(offsets, l.say(Claim{Form: ClockIsAhead, Nodes: id, Length: exactly(n.Ahead)}))
 		case n.Ahead <= -minClockOffset:
-			offsets = append(offsets, "that of "+nodeText(n.Node)+" is "+durationText(-n.Ahead)+" behind")
+			offsets = append(offsets, l.say(Claim{Form: ClockIsBehind, Nodes: id, Length: exactly(-n.Ahead)}))
 		}
 	}
 	if len(offsets) > 0 {
-		sentences = append(sentences, "The nodes' clocks disagree. All times are by the clock of "+
-			nodeText(h.nodes[0].Node)+", while "+clausesText(offsets)+".")
+		sentences = append(sentences, l.sayOf(first, GivesTheTime)+clausesText(offsets)+".")
 	}
 
 	for _, step := range h.clocks.Steps {
@@ -215,9 +200,8 @@ func (h *History) clockRemark(period span) string {
 		return h.node(id) == nil
 	})
 	if len(uncompared) > 0 {
-		sentences = append(sentences, fmt.Sprintf(
-			"No recorded message connects %s with %s, so their clocks could not be compared.",
-			nodesText(uncompared, 0), nodeText(h.nodes[0].Node)))
+		sentences = append(sentences, l.say(Claim{Form: SharesNoMessage, Nodes: uncompared, Peers: first}))
 	}
-	return strings.Join(sentences, " ")
+	l.Text = strings.Join(sentences, " ")
+	return l
 }

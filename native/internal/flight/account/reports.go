@@ -85,14 +85,14 @@ func (h *History) reportsOfEachNode(since Time) (all []*report) {
 
 func (h *History) reportFact(r *report) *fact {
 	first := r.first()
-	verb := pick(r.nodes, "reports", "report")
+	form := Form("{nodes} {reports|report}")
 	if first.beganEarlier {
-		verb = "still " + verb
+		form = "{nodes} still {reports|report}"
 	}
 
-	quotation := quote(first.message)
+	closing := h.extentOf(r)
 	if first.name != "" {
-		quotation += " (" + string(first.name) + ")"
+		closing = " (" + string(first.name) + ")" + closing
 	}
 
 	// The nodes of a new cluster wait for each other, which is no fault.
@@ -102,9 +102,9 @@ func (h *History) reportFact(r *report) *fact {
 		at:         first.from,
 		topic:      reports,
 		nodes:      r.nodes,
-		singular:   "{nodes} " + verb + " ",
-		quotation:  quotation,
-		closing:    h.extentOf(r),
+		claims:     []Claim{{Form: form}},
+		quotation:  first.message,
+		closing:    closing,
 		by:         r.last().to,
 		count:      len(r.episodes),
 		condition:  first.name,
@@ -145,8 +145,8 @@ func (h *History) extentOf(r *report) string {
 	return text
 }
 
-// lastingConditions returns a clause for each condition that is in effect at the end of the trace.
-func (h *History) lastingConditions() (clauses []string) {
+// lastingConditions returns a claim for each condition that is in effect at the end of the trace.
+func (h *History) lastingConditions() (claims []Claim) {
 	const maxNames = 4
 	var names []string
 	reporters := map[string][]uint8{}
@@ -168,10 +168,9 @@ func (h *History) lastingConditions() (clauses []string) {
 	}
 
 	for _, name := range names {
-		nodes := reporters[name]
-		clauses = append(clauses, nodesText(nodes, 0)+pick(nodes, " reports ", " report ")+name)
+		claims = append(claims, Claim{Form: "{nodes} {reports|report} " + Form(name), Nodes: reporters[name]})
 	}
-	return clauses
+	return claims
 }
 
 // incompleteConditions names the nodes whose release has recorded only some conditions in a period.

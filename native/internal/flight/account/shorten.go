@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
@@ -158,7 +157,7 @@ func rank(facts []*fact, ofOutage map[*fact]bool) map[*fact]importance {
 
 // omission returns the fact that counts the omitted ones, apart from the listed members of a fold.
 func (h *History) omission(omitted []*fact, listed map[*fact]bool) *fact {
-	summary := &fact{at: omitted[0].at, topic: omissions}
+	summary := newFact(omitted[0].at, omissions, nil, "this line sums up other events from here to {by}: ")
 	var counted []*fact
 	for _, f := range omitted {
 		summary.beginsIncident = summary.beginsIncident || f.beginsIncident
@@ -173,13 +172,14 @@ func (h *History) omission(omitted []*fact, listed map[*fact]bool) *fact {
 	}
 	for _, f := range counted {
 		summary.by = max(summary.by, f.at)
+		summary.elections += f.elections
 	}
 
-	summary.singular = "this line sums up other events from here to {by}: " + sumUp(counted)
+	summary.closing = sumUp(counted)
 	if names := criticalNames(counted); len(names) > 0 {
-		summary.singular += ". The reports include " + listText(names)
+		summary.closing += ". The reports include " + listText(names)
 	}
-	summary.singular += h.leaderlessShare(span{summary.at, summary.by})
+	summary.closing += h.leaderlessShare(span{summary.at, summary.by})
 	return summary
 }
 
@@ -225,19 +225,18 @@ func sumUpAlike(facts []*fact) string {
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
 
-	brief := facts[0].brief()
-	clause := pick(nodes, brief[0], cmp.Or(brief[1], brief[0]))
+	clause := string(facts[0].brief())
 	switch {
 	case facts[0].topic == elections && count == 1:
 		clause = "{nodes} wins 1 election"
 	case facts[0].topic == elections:
-		clause = fmt.Sprintf("{nodes} %s %d elections", pick(nodes, "wins", "win"), count)
+		clause = fmt.Sprintf("{nodes} {wins|win} %d elections", count)
 	case len(nodes) > 1 && count > len(nodes):
 		clause += fmt.Sprintf(" %d times in all", count)
 	case len(nodes) <= 1 && count > 1:
 		clause += fmt.Sprintf(" %d times", count)
 	}
-	return strings.ReplaceAll(clause, "{nodes}", nodesText(nodes, 0))
+	return new(Line).say(Claim{Form: Form(clause), Nodes: nodes})
 }
 
 // criticalNames returns the names of the critical conditions among some facts.

@@ -232,7 +232,10 @@ func (h *History) slowFacts(since Time) (all []*fact) {
 		clause := fmt.Sprintf(
 			"%s, commands are slow to be chosen and executed: %d of the %d that were recorded typically take %s, and up to %s",
 			when, len(s.waits), s.recorded, durationText(median), durationText(longest))
-		all = append(all, &fact{at: s.from, topic: slowPeriods, singular: clause, until: s.to, isFault: true})
+		f := newFact(s.from, slowPeriods, nil, Form(clause))
+		f.until = s.to
+		f.isFault = true
+		all = append(all, f)
 	}
 	return all
 }

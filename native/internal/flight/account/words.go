@@ -46,30 +46,36 @@ func durationText(t Time) string {
 	return fmt.Sprintf("%d h %d min", d/time.Hour, d%time.Hour/time.Minute)
 }
 
-// text formats the length of an outage, with its uncertainty. It returns "" if that leaves nothing
-// worth saying.
-func (o outage) text() string {
+// bounds returns what the recordings show of the length of an outage.
+func (o outage) bounds() Bounds {
 	switch {
 	case o.mayBeLonger && (o.mayBeShorter || o.length() < minPatience):
-		return ""
+		return Bounds{0, Unlimited}
 	case o.mayBeLonger:
-		return "at least " + durationText(o.length())
+		return Bounds{o.length(), Unlimited}
 	case o.mayBeShorter && o.length() >= minPatience:
-		return "up to " + durationText(o.length())
+		return Bounds{0, o.length()}
 	}
-	return durationText(o.length())
+	return exactly(o.length())
 }
 
-// textAtElection is like text, for an outage that a new leader ends. Such an outage also has an
-// upper limit, because the previous leader was working at some time.
-func (o outage) textAtElection() string {
+func exactly(length Time) Bounds { return Bounds{length, length} }
+
+func (o outage) text() string { return o.bounds().text() }
+
+// text formats a length with its uncertainty. It returns "" if that leaves nothing worth saying.
+func (b Bounds) text() string {
 	switch {
-	case !o.mayBeLonger || o.longest < minPatience:
-		return o.text()
-	case o.text() == "":
-		return "up to " + durationText(o.longest)
+	case b.Least == b.Most:
+		return durationText(b.Least)
+	case b.Least == 0 && b.Most == Unlimited:
+		return ""
+	case b.Most == Unlimited:
+		return "at least " + durationText(b.Least)
+	case b.Least == 0:
+		return "up to " + durationText(b.Most)
 	}
-	return "between " + durationText(o.length()) + " and " + durationText(o.longest)
+	return "between " + durationText(b.Least) + " and " + durationText(b.Most)
 }
 
 // listText joins items as in "a, b and c".
