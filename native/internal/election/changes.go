@@ -18,6 +18,7 @@ const (
 	freezes
 	restarts
 	wakes
+	fallsSilent
 	stepsDown
 	suspects
 )
@@ -102,6 +103,13 @@ func (c *contest) story() story {
 		if c.hasEnded(a) {
 			all = append(all, end)
 		}
+	}
+
+	// A stop or a freeze says more than the silence that it causes.
+	isExplained := slices.ContainsFunc(all, func(x change) bool { return x.node == c.old && x.isFailure() && x.at <= c.at(c.began) })
+	if c.old != trace.NoNode && c.oldTerm.SilentFrom != 0 && !isExplained {
+		all = append(all, change{kind: fallsSilent, node: c.old, at: c.logTime(c.oldTerm.SilentFrom), record: none})
+		s.hasCause = true
 	}
 
 	for _, i := range c.suspicions {

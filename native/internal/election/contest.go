@@ -80,13 +80,14 @@ func (h *history) contests() []*contest {
 }
 
 // isContinuedBy reports whether the next victory only settles a duel, in which c's winner led for a
-// moment. If that winner has failed instead, the next victory is a new election.
+// moment. If that winner has failed or resigned instead, the next victory is a new election.
 func (c *contest) isContinuedBy(next account.Election) bool {
 	at := c.logTime(next.At)
-	suspicion := c.first(c.won, c.after(at), func(x *trace.Record) bool {
-		return c.isNote(x, trace.Suspects) && x.To == c.winner
+	nextBegan := c.first(c.start, c.after(at), func(x *trace.Record) bool { return x.Ballot == -int64(next.Ballot) })
+	ending := c.first(c.won, nextBegan, func(x *trace.Record) bool {
+		return (x.Kind == trace.StepDown && x.Node == c.winner) || (c.isNote(x, trace.Suspects) && x.To == c.winner)
 	})
-	return at-c.at(c.won) < rivalryMicros && suspicion == none && !c.isAbsent(c.winner, at)
+	return at-c.at(c.won) < rivalryMicros && ending == none && !c.isAbsent(c.winner, at)
 }
 
 // findMessages selects phase 1 of the winning ballot, and of the ballots that competed with it.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // Version is the version of the format. The page shows a trace of another version without a replay.
@@ -29,6 +30,7 @@ const Version = 1
 // An Election is a change of leader.
 type Election struct {
 	Replay Replay
+	Old    uint8      // the node that the replay calls the previous leader, or 0
 	Log    *trace.Log // the trace that stores the replay
 }
 
@@ -74,6 +76,10 @@ type Stage struct {
 	// Nodes is the cluster at the end of the stage.
 	Nodes    []Node    `json:"nodes"`
 	Messages []Message `json:"messages,omitempty"`
+
+	// The simulation checks the picture and the caption with these.
+	PictureAt     account.Time `json:"-"`
+	LacksMajority bool         `json:"-"` // the caption says that too few voters run
 
 	at      int64   // the time of the stage's note
 	times   []int64 // the times of its events, if it has several
@@ -136,7 +142,7 @@ func Find(t *flight.Trace, since time.Time, pause Pause) []Election {
 				formatMicros(pause.Length.Microseconds()))
 			pause = Pause{}
 		}
-		elections = append(elections, Election{replay, store(t.Log, t.Began, replay)})
+		elections = append(elections, Election{replay, c.oldTerm.Leader, store(t.Log, t.Began, replay)})
 	}
 	return elections
 }

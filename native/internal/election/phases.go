@@ -82,7 +82,7 @@ func (d *director) promises() {
 	}
 	meantime := d.markChangesDuringBallot(&s)
 	// The old leader may not have noticed yet that it has been replaced.
-	if d.old != trace.NoNode && d.nodes[d.old].Role == Leader {
+	if d.isLed() {
 		d.set(d.old, Follower, "replaced")
 	}
 	d.set(d.winner, Leader, "leader")

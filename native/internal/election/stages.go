@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // This file turns the records of a contest into pictures and captions. The captions use the words
@@ -57,6 +58,9 @@ func (d *director) cast() {
 	}
 }
 
+// isLed reports whether the picture shows the old leader in that role.
+func (d *director) isLed() bool { return d.old != trace.NoNode && d.nodes[d.old].Role == Leader }
+
 func (d *director) set(n trace.Node, role Role, status string) {
 	d.nodes[n].Role = role
 	d.nodes[n].Status = status
@@ -64,6 +68,13 @@ func (d *director) set(n trace.Node, role Role, status string) {
 
 // add ends a stage with the picture as it is now.
 func (d *director) add(s Stage) {
+	at := slices.Max(append(s.times, s.at))
+	s.PictureAt = d.zero + account.Time(at)
+	// The term of a node without a recording ends with the last sign of it.
+	if d.isLed() && at > d.logTime(d.oldTerm.To)+togetherMicros && at < d.at(d.won) {
+		d.nodes[d.old] = Node{Name: d.Nodes[d.old], Role: Unknown, Status: "not recorded"}
+	}
+
 	s.Nodes = slices.Clone(d.nodes)
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return compareNames(a.Name, b.Name) })
 	d.stages = append(d.stages, s)

@@ -61,6 +61,8 @@ func (d *director) showGroups(groups [][]change) {
 			s = d.failure(changes)
 		case first.isReturn():
 			s = d.comeback(changes)
+		case first.kind == fallsSilent:
+			s = d.silence()
 		case first.kind == stepsDown:
 			s = d.stepDown(first)
 		default:
@@ -94,6 +96,8 @@ func (d *director) apply(x change) {
 		d.set(x.node, Stopped, "stopped")
 	case freezes:
 		d.set(x.node, Silent, "frozen")
+	case fallsSilent:
+		d.set(x.node, Silent, "silent")
 	case restarts:
 		d.set(x.node, Follower, "restarted")
 	case wakes:
@@ -111,26 +115,18 @@ func (d *director) apply(x change) {
 // unknownFailure says that the recordings do not show how the old leader's term has ended.
 func (d *director) unknownFailure() {
 	s := Stage{Name: Failure, Skipped: true, at: d.from}
-	switch {
-	case d.old == trace.NoNode:
-		s.Sentence = "The recordings do not show an earlier leader, or what happened to it."
-	case len(d.suspicions) > 0:
-		d.set(d.old, Silent, "silent")
-		d.title = d.name(d.old) + " falls silent"
-		s.Sentence = say("%s, the leader, falls silent.", d.name(d.old))
-		s.Detail = "The recordings do not show when or why."
-	default:
-		s.Sentence = say("The recordings show no failure of %s, the earlier leader.", d.name(d.old))
+	s.Sentence = "The recordings do not show an earlier leader, or what happened to it."
+	if d.old != trace.NoNode {
+		s.Sentence = say("The recordings do not show that %s, the earlier leader, has stopped or frozen.", d.name(d.old))
 	}
-	s.Detail = join(s.Detail, d.otherFailures(d.earlier, []trace.Node{d.old}, ""))
+	s.Detail = d.otherFailures(d.earlier, []trace.Node{d.old}, "")
 	d.add(s)
 }
 
 // failure describes some nodes that stop together, or that freeze together.
 func (d *director) failure(changes []change) Stage {
 	s := Stage{Name: Failure}
-	isLed := d.old != trace.NoNode && d.nodes[d.old].Role == Leader
-	leader := slices.IndexFunc(changes, func(x change) bool { return isLed && x.node == d.old })
+	leader := slices.IndexFunc(changes, func(x change) bool { return d.isLed() && x.node == d.old })
 	subjects := changes
 	if leader >= 0 {
 		subjects = changes[leader : leader+1]
@@ -146,7 +142,8 @@ func (d *director) failure(changes []change) Stage {
 		d.title = who + " " + verb
 		who += ", the leader,"
 		s.Detail = "Nothing can be written until the others have elected a leader."
-	} else if isLed && d.lacksMajority(changes[len(changes)-1].at) {
+	} else if d.isLed() && d.lacksMajority(changes[len(changes)-1].at) {
+		s.LacksMajority = true
 		s.Detail = say("%s, the leader, cannot write anything without a majority.", d.name(d.old))
 	}
 
@@ -200,6 +197,19 @@ func (d *director) recount(changes []change, suffix string) (text string) {
 	return text
 }
 
+func (d *director) silence() Stage {
+	d.title = d.name(d.old) + " falls silent"
+	s := Stage{
+		Name:     Failure,
+		Sentence: say("%s, the leader, falls silent.", d.name(d.old)),
+		Detail:   "Its messages no longer reach the others, who cannot tell why.",
+	}
+	if len(d.stages) == 0 {
+		s.Detail = join(s.Detail, d.otherFailures(d.earlier, nil, ""))
+	}
+	return s
+}
+
 func (d *director) stepDown(x change) Stage {
 	s := Stage{
 		Name:     StepDown,
@@ -207,6 +217,7 @@ func (d *director) stepDown(x change) Stage {
 		Detail:   "A leader steps down when it loses its majority, or is asked to.",
 	}
 	if d.lacksMajority(x.at) {
+		s.LacksMajority = true
 		s.Detail = "It has lost its majority, so it steps down."
 	}
 	// The recordings show no other fault.
@@ -249,6 +260,7 @@ func (d *director) comeback(changes []change) Stage {
 		s.Sentence = say("%s %s again.", d.list(nodes), agree(nodes, "runs", "run"))
 	}
 	if d.lacksMajority(changes[len(changes)-1].at) {
+		s.LacksMajority = true
 		s.Detail = "An election needs a majority of the nodes, and there are still too few."
 	}
 	return s

@@ -81,16 +81,17 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	if span > 0 {
 		since = history.End() - events.TimeOf(span)
 	}
-	return merge(history, streams, since)
+	return MergeStreams(history, streams, since)
 }
 
 // MergeSince is like Merge, but keeps the events from the given time on.
 func MergeSince(recordings []*Recording, since time.Time) *Trace {
 	history, streams := Reconstruct(recordings)
-	return merge(history, streams, events.Time(since.UnixMicro()))
+	return MergeStreams(history, streams, events.Time(since.UnixMicro()))
 }
 
-func merge(history *account.History, streams []*events.Stream, since events.Time) *Trace {
+// MergeStreams is like MergeSince, for recordings that have been reconstructed.
+func MergeStreams(history *account.History, streams []*events.Stream, since events.Time) *Trace {
 	var names []string
 	for _, s := range streams {
 		names = append(names, strconv.Itoa(int(s.Node)))

@@ -134,15 +134,14 @@ func (b band) isOutage() bool {
 	return b.MayBeShorter || !b.madeProgressWithin(certain)
 }
 
-// lacksQuorum counts the voters. It checks the middle of even a short band, such as an election.
+// lacksQuorum checks the middle of even a short band, such as an election.
 func (b band) lacksQuorum() bool {
-	lacks := func(at time.Duration) bool {
-		lives := slices.DeleteFunc(slices.Clone(b.lives), func(l *processLife) bool {
-			return b.mayLookDead(l, at)
-		})
-		return !slices.ContainsFunc(lives, func(l *processLife) bool { return b.reachesQuorum(l, lives, at) })
-	}
-	return b.MayBeShorter || (lacks((b.from+b.to)/2) && b.inner().holdsThroughout(lacks))
+	return b.MayBeShorter || (b.lacksQuorumAt((b.from+b.to)/2) && b.inner().holdsThroughout(b.lacksQuorumAt))
+}
+
+func (v *accountView) lacksQuorumAt(at time.Duration) bool {
+	lives := slices.DeleteFunc(slices.Clone(v.lives), func(l *processLife) bool { return v.mayLookDead(l, at) })
+	return !slices.ContainsFunc(lives, func(l *processLife) bool { return v.reachesQuorum(l, lives, at) })
 }
 
 // reachesQuorum reports whether a voter is in steady contact with a quorum of the given processes

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/internal/timeline"
@@ -106,7 +108,7 @@ func (v *accountView) flightEventsOf(id paxos.NodeID) (lines []byte) {
 	return lines
 }
 
-func (v *accountView) reconstruct() (*account.History, events.Clocks) {
+func (v *accountView) reconstruct() (*flight.Trace, events.Clocks) {
 	var streams []*events.Stream
 	var recordings []account.Recording
 	for _, id := range v.nodes {
@@ -119,7 +121,7 @@ func (v *accountView) reconstruct() (*account.History, events.Clocks) {
 		recordings = append(recordings, account.Recording{Stream: s, Dead: isDead})
 	}
 	clocks := events.Align(streams)
-	return account.Reconstruct(recordings, clocks), clocks
+	return flight.MergeStreams(account.Reconstruct(recordings, clocks), streams, 0), clocks
 }
 
 // check returns the first problem of the view's account, or "".
@@ -127,7 +129,8 @@ func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	if len(v.nodes) == 0 {
 		return ""
 	}
-	history, clocks := v.reconstruct()
+	merged, clocks := v.reconstruct()
+	history := merged.History
 	v.lines = history.Account(0, math.MaxInt32)
 	v.bands = history.Bands(0)
 
@@ -156,6 +159,11 @@ func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	}
 	if _, err := timeline.Parse(history.Timeline(since).Encode()); err != nil {
 		return err.Error()
+	}
+	for _, e := range election.Find(merged, time.Time{}, election.Pause{}) {
+		if problem := v.checkReplay(e); problem != "" {
+			return problem
+		}
 	}
 
 	var bands []band

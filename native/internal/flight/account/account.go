@@ -16,8 +16,8 @@
 //     ballots in the messages show the leader too.
 //
 // The work has three steps. The first reconstructs the history of the processes (processes.go,
-// endings.go), the links (silences.go), the voters (voters.go), the leaders (signs.go, leaders.go),
-// the outages (outages.go), the health conditions (conditions.go) and the commands (slow.go). The
+// endings.go), the links (silences.go), the voters (voters.go), the leaders (signs.go, leaders.go,
+// silentleaders.go), the outages (outages.go), the health conditions (conditions.go) and the commands (slow.go). The
 // second derives a list of facts (facts.go, cuts.go, reports.go), which claims.go puts into words.
 // The third shortens that list, and adds remarks about the whole period (fold.go, shorten.go,
 // remarks.go).
@@ -116,6 +116,7 @@ func Reconstruct(recordings []Recording, clocks events.Clocks) *History {
 	h.findConfigs()
 	h.findTerms()
 	h.findSilences()
+	h.findSilentLeaders()
 	h.findOutages()
 	h.findEpisodes()
 	h.timeCommands()

@@ -22,6 +22,9 @@ type Predecessor struct {
 	Leader    uint8
 	From, To  Time
 	StepsDown bool // at the time To
+	// SilentFrom is when the last message arrived from a leader that was replaced for its silence. It
+	// is 0 otherwise.
+	SilentFrom Time
 }
 
 // Elections returns the elections, oldest first.
@@ -37,7 +40,13 @@ func (h *History) Elections() (all []Election) {
 		}
 		if i > 0 {
 			old := h.terms[i-1]
-			e.Old = Predecessor{Leader: old.leader(), From: old.from, To: old.to, StepsDown: old.stepsDown}
+			e.Old = Predecessor{
+				Leader:     old.leader(),
+				From:       old.from,
+				To:         old.to,
+				StepsDown:  old.stepsDown,
+				SilentFrom: old.silence.from,
+			}
 			e.FaultAt = h.faultOf(old, min(e.FaultAt, old.to))
 		}
 		all = append(all, e)

@@ -30,6 +30,8 @@ type term struct {
 	promisedAt Time
 	// process is the leader's, if its recording ends during the term.
 	process *process
+	// silence is the time before the next campaign in which nobody has heard the leader, if any.
+	silence span
 }
 
 func (t *term) leader() uint8 { return t.ballot.Owner() }

@@ -107,9 +107,8 @@ type Stream struct {
 	// Ahead is the offset of the node's clock, which Align has subtracted from the events' times.
 	Ahead Time
 
-	hasSteps bool // Align has moved the events before a step of the clock
-	lines    []byte
-	texts    []texts
+	lines []byte
+	texts []texts
 }
 
 // texts holds the fields that are kept only for notes and configurations.
@@ -229,9 +228,6 @@ func (s *Stream) BeginsProcess(e *Event) bool {
 // AppendLine appends the line of an event, with the time that the event has now.
 func (s *Stream) AppendLine(dst []byte, e *Event) []byte {
 	line, _, _ := bytes.Cut(s.lines[e.offset:], []byte("\n"))
-	if s.Ahead == 0 && !s.hasSteps {
-		return append(append(dst, line...), '\n')
-	}
 
 	// Package trace takes the last of two fields with one name.
 	dst = append(dst, line[:max(bytes.LastIndexByte(line, '}'), 0)]...)

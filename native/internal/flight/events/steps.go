@@ -39,7 +39,6 @@ func (s *Stream) undoBackwardSteps() (steps []Step) {
 			steps = append(steps, Step{s.Node, nextLine, by})
 			shift += by
 			e.At += by
-			s.hasSteps = true
 		}
 		last = e
 		nextLine = e.At
@@ -64,7 +63,6 @@ func (s *Stream) undoForwardStep(length Time) (step Step, found bool) {
 			s.Events[k].At += by
 		}
 		s.texts[e.texts-1].value = (gap - by.Duration()).String()
-		s.hasSteps = true
 		return Step{s.Node, e.At, by}, true
 	}
 	return step, false
