@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 // This file builds the stages before the first ballot.
@@ -236,9 +237,19 @@ func (d *director) suspicion(changes []change) Stage {
 		d.name(d.old))
 
 	sawClose := func(x change) bool { return d.sawConnectionClose(&d.Records[x.record]) }
+	var silence events.Time
+	for _, x := range changes {
+		if length, isDoubt := events.ParseSilence(d.Names.Text(d.Records[x.record].Value)); isDoubt {
+			silence = cmp.Or(silence, length)
+		}
+	}
+
 	switch {
 	case slices.ContainsFunc(changes, sawClose):
 		s.Detail = "Its connections have closed, so there is no need to wait for an election timer."
+	case silence != 0:
+		s.Detail = say("It has been silent for %s, which is longer than usual, so there is no need to wait for an election timer.",
+			formatMicros(int64(silence)))
 	case d.nodes[d.old].Role == Silent:
 		s.Detail = "A silent leader may only be slow, so the others wait for an election timer."
 	default:

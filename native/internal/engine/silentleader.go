@@ -43,7 +43,7 @@ func (l *eventLoop) watchLeader(now paxos.Time) {
 	w.doubted = leader
 	w.silentSince = w.watchdog.SilentSince()
 	l.cfg.Logger.Info("the leader is silent", "leader", leader, "for", w.silence(now))
-	l.traceEvents.LeaderSilent(leader)
+	l.traceEvents.LeaderSilent(leader, w.silence(now))
 	l.replica.Doubt(now)
 }
 

@@ -69,6 +69,8 @@ func (b band) isTrue() bool {
 		return b.anyLife(b.id, b.endsAtBeginning) && b.staysDown()
 	case b.Kind == timeline.Paused:
 		return b.anyLife(b.id, b.isPaused)
+	case b.IsReplaced:
+		return b.isSilentLeader(b.id, b.interval)
 	case b.Kind == timeline.Unheard:
 		return allNodes(b.Peers, b.isUnheardBy)
 	case b.Kind == timeline.NoLeader:
@@ -270,6 +272,9 @@ func (v *accountView) checkBands(bands []band) string {
 
 // isAnnounced reports whether the account has a line for a band of a fault.
 func (v *accountView) isAnnounced(b band) bool {
+	if b.IsReplaced {
+		return v.tellsOfReplacement(b.id, b.to)
+	}
 	kinds := []timeline.Kind{timeline.Down, timeline.Paused, timeline.Unheard, timeline.NoQuorum, timeline.Slow}
 	return !slices.Contains(kinds, b.Kind) || slices.ContainsFunc(v.lines, func(line account.Line) bool {
 		// A line may be much earlier, because it gives the earliest time of a death, or of a silence that

@@ -50,6 +50,7 @@ var claimRules = map[account.Form]func(claim) bool{
 	account.TakesOver:      claim.takesOver,
 	account.WasElected:     claim.wasElected,
 	account.EndsOutage:     claim.hadNoLeader,
+	account.ReplacesSilent: claim.replacesSilent,
 
 	account.BecomesVoter: claim.changesVote,
 	account.RegainsVote:  claim.changesVote,

@@ -11,7 +11,7 @@ import (
 )
 
 // This file checks that the timeline and the account of all recordings both show each new leader,
-// each death, each long pause and each long cut.
+// each death, each long pause, each long cut and each early replacement of a silent leader.
 
 // longPause is the length from which a pause must be shown.
 const longPause = 1100 * time.Millisecond
@@ -32,7 +32,37 @@ func (v *accountView) checkNothingIsMissing(bands []band) string {
 			return fmt.Sprintf("the account omits that node %d is %s %v", f.id, f.kind, f.interval)
 		}
 	}
+
+	for i := 1; i < len(v.reigns); i++ {
+		old := v.reigns[i-1]
+		if next := v.reigns[i]; v.isReplacedEarly(old, next) && !v.tellsOfReplacement(old.life.id, next.campaignedAt) {
+			return fmt.Sprintf("the account omits that the silent node %d is replaced at %v", old.life.id, next.from)
+		}
+	}
 	return ""
+}
+
+// tellsOfReplacement reports whether the account says that a leader was replaced, after a silence up to
+// about the given time.
+func (v *accountView) tellsOfReplacement(id paxos.NodeID, at time.Duration) bool {
+	return slices.ContainsFunc(v.lines, func(line account.Line) bool {
+		return slices.ContainsFunc(line.Claims, func(c account.Claim) bool {
+			return c.Form == account.ReplacesSilent && c.Peers[0] == uint8(id) && (v.timeOf(c.By)-at).Abs() <= v.slack
+		})
+	})
+}
+
+// isReplacedEarly reports whether a running leader was silent for so short a time that only a doubt
+// can have started the next election, and all other processes were recorded and undisturbed.
+func (v *accountView) isReplacedEarly(old, next *reign) bool {
+	const minSilence = 150 * time.Millisecond
+	at := next.campaignedAt
+	watch := interval{at - v.world.Plan.Election*3/4, at}
+	return old.to >= at && old.life != next.life && next.life.heardDuring(old.life.id, watch) &&
+		!v.heard(0, old.life.id, interval{at - minSilence, at}) && next.from-at < v.slack &&
+		all(v.lives, func(l *processLife) bool {
+			return l == old.life || !l.overlaps(watch) || v.isUndisturbedVoter(l, interval{watch.from, next.from})
+		})
 }
 
 func (f requiredFault) isShownBy(b band) bool {

@@ -242,6 +242,23 @@ func (c claim) takesOver() bool {
 	})
 }
 
+func (c claim) replacesSilent() bool {
+	end := c.timeOf(c.By)
+	return c.isSilentLeader(c.peer(), interval{end - c.Length.Least.Duration(), end})
+}
+
+// isSilentLeader reports whether a node leads when a silence begins, no recorded node hears it until
+// the end, and another node then wins an election. The nodes measure such a silence themselves, so
+// only the comparison of their clocks may be wrong.
+func (v *accountView) isSilentLeader(id paxos.NodeID, silence interval) bool {
+	margin := 5*time.Millisecond + v.world.Plan.LinkTime + v.longestDelay(silence)
+	isReplaced := slices.ContainsFunc(v.reigns, func(r *reign) bool {
+		return r.life.id != id && interval{r.campaignedAt, r.from}.overlaps(v.around(silence.to))
+	})
+	return isReplaced && v.leadsDuring(id, v.around(silence.from)) &&
+		!v.heard(0, id, interval{silence.from + margin, silence.to - margin})
+}
+
 // hadNoLeader checks that no write has succeeded during an outage. It also checks that the outage is
 // not too short: some leader must have run before it.
 func (c claim) hadNoLeader() bool {

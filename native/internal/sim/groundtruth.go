@@ -58,6 +58,8 @@ type processLife struct {
 	// claimedAt holds the times of the heartbeats in which the owner of a ballot has claimed to lead.
 	claimedAt map[paxos.Ballot][]time.Duration
 
+	campaignedAt time.Duration // when it last became a candidate
+	role         paxos.Role
 	lackedVoteAt time.Duration // the last time at which its disk had no vote, or 0
 
 	configs []learnedConfig
@@ -73,9 +75,10 @@ type processLife struct {
 // A reign is the time in which a replica has the role of the leader, with one ballot.
 type reign struct {
 	interval
-	life      *processLife
-	ballot    paxos.Ballot
-	successor paxos.NodeID // the node that it told to take over, or 0
+	life         *processLife
+	ballot       paxos.Ballot
+	campaignedAt time.Duration // when it became a candidate
+	successor    paxos.NodeID  // the node that it told to take over, or 0
 }
 
 type learnedConfig struct {
@@ -249,8 +252,13 @@ func (g *groundTruth) noteOutput(p *Process, r *paxos.Replica, out *paxos.Output
 			g.noteHandOver(life, m, now)
 		}
 	}
+	if r.Role() != life.role && life.role != paxos.Candidate {
+		life.campaignedAt = now
+	}
+	life.role = r.Role()
 	if r.Role() == paxos.Leader && life.reign == nil {
 		life.reign = &reign{interval: interval{now, foreverDuration}, life: life, ballot: r.Ballot()}
+		life.reign.campaignedAt = life.campaignedAt
 		g.reigns = append(g.reigns, life.reign)
 	}
 
@@ -278,7 +286,7 @@ func (g *groundTruth) noteHandOver(life *processLife, m *paxos.Message, now time
 	i := slices.IndexFunc(g.reigns, func(r *reign) bool { return r.ballot == m.Ballot })
 	if i < 0 { // the node has won and handed over in one step
 		i = len(g.reigns)
-		g.reigns = append(g.reigns, &reign{interval: interval{now, now}, life: life, ballot: m.Ballot})
+		g.reigns = append(g.reigns, &reign{interval: interval{now, now}, life: life, ballot: m.Ballot, campaignedAt: now})
 	}
 	g.reigns[i].successor = m.To
 }

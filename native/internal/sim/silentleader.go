@@ -18,6 +18,7 @@ func silentLeaderRegressionScripts() []Regression {
 		{Name: "leader-falls-silent", nodeCount: 3, script: silenceLeadersInTurn},
 		{Name: "leader-of-five-falls-silent", nodeCount: 5, script: silenceLeadersInTurn},
 		{Name: "leader-pauses-repeatedly", Long: true, nodeCount: 3, script: pauseBusyLeaders},
+		{Name: "leader-pauses-briefly", nodeCount: 3, script: pauseLeaderBriefly},
 		{Name: "idle-leader-pauses", nodeCount: 3, script: pauseIdleLeader},
 		{Name: "link-falls-silent", nodeCount: 3, script: cutLinkToLeader},
 		{Name: "all-nodes-pause", nodeCount: 3, script: pauseAllNodes},
@@ -25,6 +26,7 @@ func silentLeaderRegressionScripts() []Regression {
 	}
 	for i := range scripts {
 		scripts[i].adjustPlan = useQuietMachines
+		scripts[i].checksAccount = !scripts[i].Long
 	}
 	return scripts
 }
@@ -78,6 +80,17 @@ func pauseBusyLeaders(s *scriptRunner) {
 		}
 	}
 	s.require(elections <= 2, "failover", "short pauses keep causing elections")
+}
+
+// pauseLeaderBriefly causes an election that only the followers' doubts can explain in the account,
+// because the pause is too short for the leader to record it.
+func pauseLeaderBriefly(s *scriptRunner) {
+	ballot := s.leaderBallot()
+	follower := s.randomFollower()
+	s.pauseProcess(s.leader(), s.Between(200*time.Millisecond, 400*time.Millisecond))
+	s.startWrite(follower.ID())
+	s.sleep(3 * time.Second)
+	s.require(s.leaderBallot() != ballot, "setup", "the pause has caused no election")
 }
 
 // pauseIdleLeader pauses the leader while only health checks and a learner's clients wait for it.

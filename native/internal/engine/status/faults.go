@@ -19,6 +19,7 @@ import (
 type reportedFaults struct {
 	seenPeers      paxos.NodeSet // the peers seen in this process's messages
 	suspectedPeers paxos.NodeSet
+	doubtedPeers   paxos.NodeSet // the suspects that have sent nothing since Events.LeaderSilent
 	conditions     health.Set
 }
 
@@ -99,6 +100,8 @@ func (ev *Events) RecordContacts(r *recording.Replica, all []wire.PeerStatus) {
 		_, lately := r.Heard(id)
 		heard := all[i].Up && (lately || !r.Votes() || !members.Voters().Has(id))
 		switch {
+		case f.doubtedPeers.Has(id):
+			// Its last heartbeat may still count as recent.
 		case heard && f.suspectedPeers.Has(id):
 			f.suspectedPeers = f.suspectedPeers.Without(id)
 			ev.recordFault(trace.Note, trace.Trusts, id)

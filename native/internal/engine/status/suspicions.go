@@ -21,8 +21,12 @@ func (ev *Events) PeerStopped(r *recording.Replica, peer paxos.NodeID) {
 }
 
 // LeaderSilent records that this node doubts its leader, which has been silent for longer than usual.
-func (ev *Events) LeaderSilent(leader paxos.NodeID) {
-	ev.recordEarlySuspicion(leader, events.LeaderSilent)
+func (ev *Events) LeaderSilent(leader paxos.NodeID, silence time.Duration) {
+	f := &ev.reportedFaults
+	f.doubtedPeers = f.doubtedPeers.With(leader)
+	// Only this note explains the election, so an earlier suspicion must not hide it.
+	f.suspectedPeers = f.suspectedPeers.Without(leader)
+	ev.recordEarlySuspicion(leader, events.LeaderSilent+silence.String())
 }
 
 // followedLeader is the peer that this node has last known as its leader.
@@ -35,6 +39,13 @@ type followedLeader struct {
 func (ev *Events) noteMessageFrom(sender paxos.NodeID) {
 	if sender == ev.followed.id {
 		ev.followed.heardAt = ev.loopTurn.Now
+	}
+
+	// A trace shows the unsampled messages of a suspect as lost, so a doubt must end at once.
+	if f := &ev.reportedFaults; f.doubtedPeers.Has(sender) {
+		f.doubtedPeers = f.doubtedPeers.Without(sender)
+		f.suspectedPeers = f.suspectedPeers.Without(sender)
+		ev.recordFault(trace.Note, trace.Trusts, sender)
 	}
 }
 

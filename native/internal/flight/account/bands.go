@@ -25,6 +25,8 @@ type Band struct {
 	IsPlanned bool
 	// IsOfLeader marks the copy of a leader's critical condition in the cluster's lane.
 	IsOfLeader bool
+	// IsReplaced marks the silence for which a leader was replaced, in a band of the kind Unheard.
+	IsReplaced bool
 	// Typical is the median time of the slow commands, in a band of the kind Slow.
 	Typical Time
 	// These say that the true span may be longer or shorter than the band.
@@ -59,6 +61,7 @@ func (h *History) Bands(since Time) []Band {
 	period := h.periodFrom(since)
 
 	all := slices.Concat(h.clusterBands(period), h.unheardBands(), h.conditionBands())
+	all = append(all, h.replacementBands()...)
 	for _, id := range h.laneNodes(period) {
 		all = append(all, h.stateBands(id, period)...)
 	}

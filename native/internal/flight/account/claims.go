@@ -47,6 +47,8 @@ const (
 	TakesOver      Form = "{peers} hands over, and {nodes} leads"
 	WasElected     Form = "{nodes} became the leader at this time or earlier"
 	EndsOutage     Form = ", after {length} without a working leader"
+	// In this one, the silence has ended at the time By.
+	ReplacesSilent Form = ". It replaces {peers}, which had been silent for {length}"
 
 	BecomesVoter Form = "{nodes} becomes a voter"
 	RegainsVote  Form = "{nodes} gets its vote back, on a new disk"

@@ -340,6 +340,12 @@ func (h *History) leaderFacts() (all []*fact) {
 		} else if hadOutage && length.text() != "" {
 			f.claims = append(f.claims, Claim{Form: EndsOutage, Length: length})
 		}
+		if i > 0 && h.terms[i-1].doubters != nil {
+			old := h.terms[i-1]
+			f.by = old.silence.to
+			f.claims = append(f.claims,
+				Claim{Form: ReplacesSilent, Peers: []uint8{old.leader()}, Length: exactly(old.silence.length())})
+		}
 
 		f.elections = 1
 		// After an outage, the fault that caused it begins the incident.

@@ -34,6 +34,8 @@ func (b *Band) name() string {
 		return b.Condition + " according to its peers"
 	case b.Condition != "":
 		return b.Condition
+	case b.IsReplaced:
+		return "replaced as the leader, after being silent"
 	case b.Kind == timeline.Unheard:
 		return "unheard by " + nodesText(b.Peers, 0)
 	case b.Kind == timeline.Unknown && b.Node == 0:

@@ -106,9 +106,9 @@ func (h *History) draftLane(id uint8, bands []Band, period span, limit layoutLim
 		case b.Node != id:
 		case b.Condition != "":
 			conditions = append(conditions, b)
-		case b.Kind == timeline.Unheard:
+		case b.Kind == timeline.Unheard && !b.IsReplaced:
 			unheard = append(unheard, b)
-		case b.IsHearsay || b.Kind == timeline.NoQuorum || b.Kind == timeline.Slow:
+		case b.IsHearsay || b.IsReplaced || b.Kind == timeline.NoQuorum || b.Kind == timeline.Slow:
 			separate = append(separate, b) // in the first row, they would hide other bands
 		default:
 			state = append(state, b)

@@ -32,6 +32,8 @@ type term struct {
 	process *process
 	// silence is the time before the next campaign in which nobody has heard the leader, if any.
 	silence span
+	// doubters are the followers that have given up on the leader then, before their election timeout.
+	doubters []uint8
 }
 
 func (t *term) leader() uint8 { return t.ballot.Owner() }

@@ -121,7 +121,7 @@ func (h *History) turningPoints() []Time {
 		add(s.span)
 	}
 	for _, t := range h.terms {
-		add(t.span, span{t.from, t.from + 1})
+		add(t.span, span{t.from, t.from + 1}, t.silence)
 	}
 	for _, c := range h.configs {
 		moments = append(moments, c.from)
@@ -142,7 +142,7 @@ func (h *History) serviceAt(at Time) service {
 	switch {
 	case t != nil && at == t.from:
 		return led // a quorum has just elected it, even if it then loses contact at once
-	case t != nil && at < t.to && hasQuorum(t.leader()) && !h.mayHaveEnded(t.leader(), at):
+	case t != nil && at < t.to && !t.isGivenUp(at) && hasQuorum(t.leader()) && !h.mayHaveEnded(t.leader(), at):
 		return led
 	case unknown >= c.smallest || (t != nil && h.mayHaveEnded(t.leader(), at)):
 		return unknownService
