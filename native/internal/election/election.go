@@ -71,7 +71,7 @@ type Stage struct {
 	Detail   string `json:"detail"`
 	Skipped  bool   `json:"skipped,omitempty"` // the log has no record of this stage
 	// Elapsed is the time since the first stage that has one, as in "54 ms". If the stage's events
-	// are far apart, it is a period, as in "1.0 s to 2.4 s".
+	// are far apart, it is a period, as in "1.0 s to 2.4 s". It is "later" for a sampled slot.
 	Elapsed string `json:"elapsed,omitempty"`
 	// Nodes is the cluster at the end of the stage.
 	Nodes    []Node    `json:"nodes"`

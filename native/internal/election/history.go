@@ -18,10 +18,11 @@ const none = -1
 // records by their indexes, and uses the times of the log.
 type history struct {
 	*trace.Log
-	facts    *account.History
-	zero     account.Time // the log's time 0
-	ends     map[int]int  // the delivery or the loss of each send
-	absences []absence
+	facts     *account.History
+	zero      account.Time // the log's time 0
+	ends      map[int]int  // the delivery or the loss of each send
+	absences  []absence
+	isSampled bool // some node has left out commands
 }
 
 // An absence is a period in which a node was stopped or frozen.
@@ -33,6 +34,7 @@ type absence struct {
 
 func newHistory(t *flight.Trace) *history {
 	h := &history{Log: t.Log, facts: t.History, zero: account.Time(t.Began.UnixMicro()), ends: map[int]int{}}
+	h.isSampled = slices.ContainsFunc(t.Nodes, func(s flight.Summary) bool { return s.Every > 1 })
 	for i, x := range h.Records {
 		if x.Cause != 0 && (x.Kind == trace.Deliver || x.Kind == trace.Lose) {
 			h.ends[int(x.Cause)-1] = i

@@ -186,9 +186,16 @@ func (d *director) slot() {
 			agree(answering, "answers", "answer"))
 	}
 	s.Sentence = say("%s sends accept to %s, %s.", winner, d.list(asked), replies)
-	s.Detail = say("A majority has then accepted %s in slot %d, so it is chosen. "+
-		"Slots are places in the log, and this is the new leader's first recorded one.",
-		entryInWords(value), chosen.Slot)
+	s.Detail = say("A majority has then accepted %s in slot %d, so it is chosen.", entryInWords(value), chosen.Slot)
+
+	// The time of a later slot would suggest a longer outage than the clients have seen.
+	asksForIt := func(i int) bool { return d.Records[i].Ballot == d.ballot && d.Records[i].Slot == chosen.Slot }
+	if d.isSampled && !slices.ContainsFunc(d.prepares, asksForIt) {
+		s.Elapsed = "later"
+		s.Detail += " Slots are places in the log. Busy nodes record only a sample, so others may have been chosen before this one."
+	} else {
+		s.Detail += " Slots are places in the log, and this is the new leader's first recorded one."
+	}
 	d.add(s)
 }
 

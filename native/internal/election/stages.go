@@ -114,7 +114,7 @@ func (d *director) setTimes() {
 		}
 		latest = max(latest, s.at)
 		s.at = latest
-		if !s.Skipped {
+		if !s.Skipped && s.Elapsed == "" {
 			s.Elapsed = s.elapsedSince(zero)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
@@ -201,4 +202,59 @@ func TestLeaderWhoseSlotsAreRecordedInPartIsNotCalledIdle(t *testing.T) {
 	last := s.only(t).Replay.Stages[4]
 	require.Contains(t, last.Sentence, "Node 1 has proposed an entry")
 	require.NotContains(t, last.Detail, "idle")
+}
+
+func TestSampledSlotHasNoTimeUnlessItIsTheVeryFirst(t *testing.T) {
+	for slot, elapsed := range map[int64]string{1: "8 ms", 8: "later"} {
+		s := ledByNode3()
+		s.kill(3, 1)
+		s.elect(2, 1, 2) // from slot 1 on
+		s.write(2, 1, slot, 2)
+
+		merged := s.merged()
+		merged.Nodes = []flight.Summary{{Every: 8}}
+		require.Equal(t, elapsed, Find(merged, began, Pause{})[0].Replay.Stages[4].Elapsed)
+	}
+}
+
+func TestBriefSilenceOfTheLeaderExplainsItsReplacement(t *testing.T) {
+	s := ledByNode3()
+	s.note(3, "runs", "")
+	s.wait(170 * time.Millisecond)
+	s.suspect(1, 3, events.LeaderSilent+"163ms")
+	s.suspect(2, 3, events.LeaderSilent+"164ms")
+	s.elect(2, 1, 2)
+
+	r := s.only(t).Replay
+	require.Equal(t, "Node 3 falls silent, and node 1 becomes the leader", r.Title)
+	require.Equal(t, []string{
+		"Failure at 0 ms [follower follower silent]: Node 3, the leader, falls silent.",
+		"Suspicion at 163 ms [follower follower silent]: Nodes 1 and 2 suspect that node 3 has failed.",
+	}, vacancy(r))
+	require.Contains(t, r.Stages[1].Detail, "silent for 163 ms")
+}
+
+func TestEarlierLoneSuspicionIsNotPartOfAnElection(t *testing.T) {
+	s := ledByNode3()
+	s.suspect(2, 3, "")
+	s.wait(5 * time.Second)
+	s.kill(3, 1)
+	s.elect(2, 1, 2)
+
+	require.Equal(t, []string{
+		"Failure at 0 ms [follower follower stopped]: Node 3, the leader, has stopped, and the cluster has no leader.",
+		"Suspicion at 1 ms [follower follower stopped]: Node 1 suspects that node 3 has failed.",
+	}, vacancy(s.only(t).Replay))
+}
+
+func TestHandOverJustAfterAnElectionIsNoDuel(t *testing.T) {
+	s := ledByNode3()
+	s.kill(3, 1)
+	s.elect(2, 1, 2)
+	s.event(trace.StepDown, 1, ballot(2, 1))
+	s.elect(3, 2, 1)
+
+	elections := Find(s.merged(), began, Pause{})
+	require.Len(t, elections, 2)
+	require.Equal(t, "Node 1 steps down, and node 2 becomes the leader", elections[1].Replay.Title)
 }

@@ -163,3 +163,42 @@ func TestFoldedKillsAreCalledKills(t *testing.T) {
 	}
 	require.Contains(t, c.observedAccount(), "Node 1 is killed 10 times")
 }
+
+func TestKillIsDatedByTheSignalOfTheParent(t *testing.T) {
+	c := newObservedCluster()
+	signalledAt := account.Time(c.now.UnixMicro()) + 30*events.Millisecond
+	c.now = c.now.Add(60 * time.Millisecond)
+	c.kill(1)
+	c.recordings[1].Observed.Exits[0].KilledAt = signalledAt
+	c.run(2 * time.Second)
+	require.Equal(t, []account.Time{signalledAt}, c.merge(0).History.Deaths(1))
+}
+
+// startAndSuspend starts the process of node 2 at 10:09:07.0, and suspends it at once for 16 s.
+func startAndSuspend() *scriptedCluster {
+	c := newObservedCluster()
+	c.kill(2)
+	c.run(2 * time.Second)
+	r := &c.recordings[2]
+	r.Dead = false
+	r.Observed.Starts = []account.Time{account.Time(c.now.UnixMicro())}
+	c.run(16 * time.Second)
+	return c
+}
+
+func TestProcessThatIsSuspendedBeforeItsFirstEventHasItsStartAndItsPause(t *testing.T) {
+	const start = "10:09:07.0  Node 2 starts again.\n"
+	c := startAndSuspend()
+	require.Contains(t, c.observedAccount(), start+"10:09:07.0  Node 2 falls silent and records nothing more")
+
+	c.restart(2)
+	c.run(5 * time.Second)
+	require.Contains(t, c.observedAccount(), start+"10:09:07.0  Node 2 records nothing for 16.1 s, as if paused.\n"+
+		"10:09:23.1  Node 2 continues without a restart, and follows node 1.")
+
+	c = startAndSuspend()
+	c.kill(2)
+	c.run(5 * time.Second)
+	require.Contains(t, c.observedAccount(), start+"10:09:07.0  Node 2 records nothing for 16.0 s, as if paused.\n"+
+		"10:09:23.0  Node 2 is killed.")
+}

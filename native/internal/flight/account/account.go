@@ -134,7 +134,7 @@ func (h *History) Deaths(id uint8) (times []Time) {
 	}
 	for i, p := range n.processes {
 		hasEnded := p.isKnownToEnd() || p.ending == endedOrCopied || i+1 < len(n.processes)
-		if hasEnded && p.ending != stopped {
+		if hasEnded && p.ending != stopped && len(p.events) > 0 {
 			times = append(times, p.endsAt)
 		}
 	}

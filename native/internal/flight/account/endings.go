@@ -92,7 +92,7 @@ func (h *History) explainEnding(n *node, p *process, next Time) {
 
 	// The recordings of running nodes are not fetched at exactly the same moment.
 	endsWithTrace := back == forever && h.period.to-p.endsAt < maxUnwritten
-	isWitnessed := h.isEndWitnessed(n, p, back)
+	isWitnessed := h.isEndWitnessed(n, p, back) || len(p.events) == 0
 	switch {
 	case back == forever && !n.Dead:
 		if isWitnessed && !endsWithTrace {
@@ -143,6 +143,8 @@ func (p *process) hasKnownLastMoment() bool {
 // latestEnd returns the time by which a process would have recorded another event.
 func (p *process) latestEnd() Time {
 	switch {
+	case len(p.events) == 0:
+		return p.last
 	case p.endsIdle:
 		return p.last + events.TimeOf(events.MarkInterval) + markLateness
 	case p.lastSend == nil || p.last-p.lastSend.At > p.patience/2:

@@ -185,7 +185,7 @@ func (h *History) leaderFollowedBy(id uint8, back Time) uint8 {
 		return 0
 	}
 	p := n.processAt(back)
-	if p == nil {
+	if p == nil || n.pauses.contains(back) {
 		return 0
 	}
 

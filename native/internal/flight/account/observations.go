@@ -1,16 +1,24 @@
 package account
 
-import "slices"
+import (
+	"slices"
+	"sort"
+)
 
 // This file adds what the parent process of the nodes has seen and done. No recording can show the
 // death of the last node, the time since then, or what happened to the files of a stopped node.
 
-// maxExitDelay is how long after a process's last message its parent may learn of its exit.
-const maxExitDelay = 3 * minPatience
+const (
+	// maxExitDelay is how long after a process's last message its parent may learn of its exit.
+	maxExitDelay = 3 * minPatience
+	// maxStartDelay is how long a new process may take until it records its activity.
+	maxStartDelay = 2 * minPatience
+)
 
 // Observations are what a parent process knows about one node. They use the node's clock.
 type Observations struct {
 	Until   Time   // the parent has watched the node up to this time
+	Starts  []Time // of its processes, in order
 	Exits   []Exit // in the order of their times
 	Remarks []Remark
 }
@@ -19,6 +27,7 @@ type Observations struct {
 type Exit struct {
 	At       Time
 	IsKilled bool // a signal has ended the process
+	KilledAt Time // when the parent itself has sent that signal, or 0
 }
 
 // A Remark becomes a line of the account.
@@ -26,6 +35,32 @@ type Remark struct {
 	At      Time
 	Clause  string // begins with an ASCII letter, and has no period
 	IsFault bool
+}
+
+// addObservedStarts corrects the processes that were held up before their recorder ran, and adds those
+// that have recorded nothing at all.
+func (n *node) addObservedStarts() {
+	for _, start := range n.Observed.Starts {
+		start -= n.Ahead
+		p := &process{beginning: beganWithData, start: start, last: start, patience: minPatience}
+		p.hasCurrentFormat = true // it runs the parent's own program
+		exit, hasExited := n.exitOf(p, forever)
+		i := sort.Search(len(n.processes), func(i int) bool { return n.processes[i].last >= start })
+
+		switch {
+		case i < len(n.processes) && (!hasExited || n.processes[i].start <= exit.At):
+			p = n.processes[i]
+			// The event of the start has the time before the node has read its log.
+			active := p.eventsDuring(span{p.start + 1, forever})
+			isLate := len(active) > 0 && active[0].At-start > maxStartDelay
+			if isLate && p.beginning != beganEarlier && p.start >= start {
+				p.start = start
+				n.pauses = unite(append(n.pauses, span{start, active[0].At}))
+			}
+		case i > 0: // otherwise its recording may have been deleted
+			n.processes = slices.Insert(n.processes, i, p)
+		}
+	}
 }
 
 // exitOf returns the observed exit of a process. The node's next process starts at the time next.
@@ -53,6 +88,10 @@ func (h *History) explainExit(n *node, p *process, exit Exit, next Time) {
 	switch {
 	case isMissed && exit.At-p.lastSign <= maxExitDelay:
 		// The peers can react to a death before the parent learns of it, so their time is better.
+		// The time of the signal is better still, because a busy node's last messages are sampled.
+		if exit.KilledAt != 0 {
+			p.endsAt = max(p.last, exit.KilledAt-n.Ahead)
+		}
 	case !isMissed && exit.At <= max(p.latestEnd(), p.lastSign)+maxUnwritten:
 		p.endsAt = exit.At // it was idle, or has lost the end of its recording
 	default:

@@ -49,7 +49,7 @@ const (
 
 // A process is one execution of a node.
 type process struct {
-	events    []events.Event
+	events    []events.Event // empty if only its parent knows of it
 	beginning beginning
 	start     Time
 	firstSend Time // or its last event, if it has sent nothing
@@ -91,6 +91,7 @@ func readNode(r Recording) *node {
 	n.sampled = unite(n.sampled)
 	n.pauses = unite(n.pauses)
 	n.stalls = unite(n.stalls)
+	n.addObservedStarts()
 	return n
 }
 

@@ -61,8 +61,8 @@ type localNode struct {
 	sockets []*os.File
 	process *os.Process   // nil while the node is stopped
 	exited  chan struct{} // closed when the process has exited
-	// isKilled says that killNode has ended the latest process.
-	isKilled bool
+	// killedAt is when killNode has ended the latest process, or zero.
+	killedAt time.Time
 	frozen   atomic.Bool
 }
 
@@ -195,11 +195,13 @@ func (c *localCluster) startNode(n *localNode) error {
 		return err
 	}
 
+	startedAt := time.Now()
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	n.process = cmd.Process
-	n.isKilled = false
+	n.killedAt = time.Time{}
+	c.evidence.noteStart(n, startedAt)
 	n.exited = make(chan struct{})
 	if restart {
 		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
@@ -225,7 +227,7 @@ func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
 		c.incidents.noteProcessChange()
 		c.noteExit(n, exitedAt, cmd.ProcessState)
 	}
-	if !n.isKilled && c.onUnplannedExit != nil {
+	if n.killedAt.IsZero() && c.onUnplannedExit != nil {
 		c.onUnplannedExit(n)
 	}
 	n.process = nil
@@ -245,7 +247,7 @@ func (c *localCluster) killNode(n *localNode) error {
 	c.mu.Lock()
 	process := n.process
 	exited := n.exited
-	n.isKilled = true
+	n.killedAt = time.Now()
 	c.mu.Unlock()
 	if process == nil {
 		return nil

@@ -33,6 +33,13 @@ type evidence struct {
 
 func timeOf(t time.Time) account.Time { return account.Time(t.UnixMicro()) }
 
+// noteStart notes the start of a process, which may be stopped before it records anything.
+func (e *evidence) noteStart(n *localNode, at time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.observed[n.id].Starts = append(e.observed[n.id].Starts, timeOf(at))
+}
+
 // noteExit notes the end of a process, and keeps its recording in case that is deleted next.
 func (c *localCluster) noteExit(n *localNode, at time.Time, state *os.ProcessState) {
 	e := &c.evidence
@@ -43,6 +50,9 @@ func (c *localCluster) noteExit(n *localNode, at time.Time, state *os.ProcessSta
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	exit := account.Exit{At: timeOf(at), IsKilled: state != nil && !state.Exited()}
+	if !n.killedAt.IsZero() {
+		exit.KilledAt = timeOf(n.killedAt)
+	}
 	e.observed[n.id].Exits = append(e.observed[n.id].Exits, exit)
 }
 
