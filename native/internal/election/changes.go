@@ -106,9 +106,11 @@ func (c *contest) story() story {
 	}
 
 	// A stop or a freeze says more than the silence that it causes.
-	isExplained := slices.ContainsFunc(all, func(x change) bool { return x.node == c.old && x.isFailure() && x.at <= c.at(c.began) })
+	isExplained := slices.ContainsFunc(all, func(x change) bool {
+		return x.node == c.old && x.isFailure() && x.at <= c.at(c.began)
+	})
 	if c.old != trace.NoNode && c.oldTerm.SilentFrom != 0 && !isExplained {
-		all = append(all, change{kind: fallsSilent, node: c.old, at: c.logTime(c.oldTerm.SilentFrom), record: none})
+		all = append(all, c.newChange(fallsSilent, c.old, c.logTime(c.oldTerm.SilentFrom)))
 		s.hasCause = true
 	}
 

@@ -58,7 +58,8 @@ func (h *history) contests() []*contest {
 			c = all[n-1]
 			c.deposed = append(c.deposed, c.won)
 		} else {
-			c = &contest{history: h, start: start, faultAt: h.logTime(e.FaultAt), oldTerm: e.Old, old: h.node(e.Old.Leader)}
+			c = &contest{history: h, start: start, faultAt: h.logTime(e.FaultAt), oldTerm: e.Old}
+			c.old = h.node(e.Old.Leader)
 			all = append(all, c)
 		}
 		c.won = won

@@ -4,17 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight"
-)
-
-// The values that mark the notes of an account; see flight.Line.
-const (
-	markOfRemark = "account-remark"
-	markOfLine   = "account-line"
 )
 
 // store returns the trace of a replay. Its time 0 is that of the replay's first stage.
@@ -37,11 +30,11 @@ func store(full *trace.Log, began time.Time, replay Replay) *trace.Log {
 		w.zero = replay.Stages[first].at
 	}
 
-	w.note(markOfRemark, w.zero, fmt.Sprintf(
+	w.remark(w.zero, fmt.Sprintf(
 		"%s. These are the messages of %d real processes, recorded on %s (UTC).",
 		replay.Title, len(replay.Stages[0].Nodes), w.clock(w.zero).Format(time.DateOnly)))
 	if replay.Measurement != "" {
-		w.note(markOfRemark, w.zero, replay.Measurement)
+		w.remark(w.zero, replay.Measurement)
 	}
 	for _, s := range replay.Stages {
 		// A caption precedes the events of its moment, as every line of an account does.
@@ -54,7 +47,7 @@ func store(full *trace.Log, began time.Time, replay Replay) *trace.Log {
 		w.copy(i)
 	}
 
-	last := w.note(markOfRemark, 0,
+	last := w.remark(0,
 		"Heartbeats, repeated messages and all other writes are left out.")
 	text, _ := json.Marshal(replay) // it has only numbers and strings
 	w.log.Records[last].VValue = w.log.Names.OfBytes(text)
@@ -96,19 +89,13 @@ func (w *writer) copy(i int) {
 }
 
 func (w *writer) caption(s Stage) {
-	line := flight.Line{Text: strings.TrimSpace(s.Sentence + " " + s.Detail)}
-	if s.Skipped {
-		w.note(markOfRemark, s.at, line.String())
-		return
+	line := flight.Line{Text: join(s.Sentence, s.Detail)}
+	if !s.Skipped {
+		line.Clock = w.clock(s.at).Format("15:04:05.000")
 	}
-	line.Clock = w.clock(s.at).Format("15:04:05.000")
-	w.note(markOfLine, s.at, line.String())
+	w.append(line.Record(w.log, s.at))
 }
 
-func (w *writer) note(mark string, at int64, text string) int {
-	x := trace.New(trace.Note, trace.NoNode)
-	x.At = at
-	x.Value = w.log.Names.Of(mark)
-	x.Note = w.log.Names.Of(text)
-	return w.append(x)
+func (w *writer) remark(at int64, text string) int {
+	return w.append(flight.Line{Text: text}.Record(w.log, at))
 }

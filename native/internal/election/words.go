@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight/account"
 )
 
 // maxEntryRunes keeps a long value from filling a link. The picture shows even less of it.
@@ -19,22 +20,13 @@ var digestPattern = regexp.MustCompile(`^[0-9a-f]{16}/\d+$`)
 
 func (h *history) name(n trace.Node) string { return "node " + h.Nodes[n] }
 
-// list names some nodes in a sentence, as in "nodes 1, 2 and 3".
 func (h *history) list(nodes []trace.Node) string {
-	var names []string
+	var ids []uint8
 	for _, n := range nodes {
-		names = append(names, h.Nodes[n])
+		id, _ := strconv.Atoi(h.Nodes[n])
+		ids = append(ids, uint8(id))
 	}
-	slices.SortFunc(names, compareNames)
-
-	switch last := len(names) - 1; last {
-	case -1:
-		return "no node"
-	case 0:
-		return "node " + names[0]
-	default:
-		return "nodes " + strings.Join(names[:last], ", ") + " and " + names[last]
-	}
+	return account.NodesText(ids)
 }
 
 // compareNames orders the names of nodes, which are numbers.

@@ -119,15 +119,22 @@ func (t *Trace) addAccount(lines []account.Line) {
 }
 
 func (t *Trace) newAccountRecord(line account.Line) trace.Record {
+	stored := Line{Clock: line.Clock, Text: line.Text, BeginsIncident: line.BeginsIncident}
+	return stored.Record(t.Log, int64(line.At)-t.Began.UnixMicro())
+}
+
+// Record returns the note that stores a line in a log, at the given time of that log.
+func (l Line) Record(log *trace.Log, at int64) trace.Record {
 	mark := markOfLine
-	if line.Clock == "" {
+	if l.Clock == "" {
 		mark = markOfRemark
-	} else if line.BeginsIncident {
+	} else if l.BeginsIncident {
 		mark = markOfIncident
 	}
 
-	text := Line{Clock: line.Clock, Text: line.Text}.String()
-	x := t.newRemarkRecord(int64(line.At)-t.Began.UnixMicro(), text)
-	x.Value = t.Log.Names.Of(mark)
+	x := trace.New(trace.Note, trace.NoNode)
+	x.At = at
+	x.Note = log.Names.Of(l.String())
+	x.Value = log.Names.Of(mark)
 	return x
 }

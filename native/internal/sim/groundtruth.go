@@ -286,7 +286,8 @@ func (g *groundTruth) noteHandOver(life *processLife, m *paxos.Message, now time
 	i := slices.IndexFunc(g.reigns, func(r *reign) bool { return r.ballot == m.Ballot })
 	if i < 0 { // the node has won and handed over in one step
 		i = len(g.reigns)
-		g.reigns = append(g.reigns, &reign{interval: interval{now, now}, life: life, ballot: m.Ballot, campaignedAt: now})
+		g.reigns = append(g.reigns, &reign{interval: interval{now, now}, life: life, ballot: m.Ballot})
+		g.reigns[i].campaignedAt = now
 	}
 	g.reigns[i].successor = m.To
 }

@@ -109,3 +109,14 @@ func TestRecordingBufferIsBoundedOnASlowDisk(t *testing.T) {
 	require.True(t, f.queueRecordedData(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
 	require.False(t, f.queueRecordedData(flight.Part{Bytes: []byte{1}}))
 }
+
+func TestEveryDoubtIsRecordedWithItsLengthAndEndsWithTheNextMessage(t *testing.T) {
+	v := NewEvents(&base.Config{Node: 2}, new(base.Turn))
+	v.flightRecorder = new(Flight)
+	v.reportedFaults.seenPeers = v.reportedFaults.seenPeers.With(1)
+	v.recordEarlySuspicion(1, "")
+	v.LeaderSilent(1, 163*time.Millisecond)
+	v.Message(trace.Deliver, 1, &paxos.Message{Kind: paxos.Beat, From: 1, To: 2})
+	require.Regexp(t, `^.*suspects.*\n.*"silent for 163ms".*suspects.*\n.*trusts.*\n.*beat`,
+		string(v.flightRecorder.eventLines))
+}

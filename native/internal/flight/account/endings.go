@@ -245,21 +245,13 @@ func (h *History) lastSignOfLife(n *node, p *process, next Time) Time {
 
 	// A slow peer can read the last message after another has seen the connection close.
 	for _, observer := range h.nodes {
-		alive = min(alive, observer.firstClosing(n.Node, span{max(p.last+1, alive-h.patience), alive + 1})-1)
-	}
-	return alive
-}
-
-// firstClosing returns when a node first saw its leader's connection close during a span, or forever.
-func (n *node) firstClosing(leader uint8, during span) Time {
-	if p := n.processAt(during.to); p != nil {
-		for _, e := range p.eventsDuring(during) {
-			if e.Peer == leader && n.Value(&e) == events.ConnectionClosed {
-				return e.At
+		for _, e := range eventsWithin(observer.suspects[n.Node], span{max(p.last+1, alive-h.patience), alive + 1}) {
+			if observer.Value(e) == events.ConnectionClosed {
+				alive = min(alive, e.At-1)
 			}
 		}
 	}
-	return forever
+	return alive
 }
 
 // isEndWitnessed reports whether some peer heard a process until its last sign of life, and kept

@@ -29,6 +29,7 @@ type node struct {
 	processes []*process
 	// deliveries holds the messages from each peer, in the order of their times.
 	deliveries map[uint8][]*events.Event
+	suspects   map[uint8][]*events.Event // the same for its notes that it suspects each peer
 
 	watched spans // the recording has the node's heartbeats, so it would have those of a peer
 	covered spans // the recording shows whether the node is running; this includes its idle time
@@ -70,12 +71,14 @@ type process struct {
 }
 
 func readNode(r Recording) *node {
-	n := &node{Recording: r, deliveries: map[uint8][]*events.Event{}}
+	n := &node{Recording: r, deliveries: map[uint8][]*events.Event{}, suspects: map[uint8][]*events.Event{}}
 	first := 0
 	for i := range r.Events {
 		e := &r.Events[i]
 		if e.Kind == trace.Deliver {
 			n.deliveries[e.Peer] = append(n.deliveries[e.Peer], e)
+		} else if r.Note(e) == trace.Suspects {
+			n.suspects[e.Peer] = append(n.suspects[e.Peer], e)
 		}
 		if i+1 == len(r.Events) || r.BeginsProcess(&r.Events[i+1]) {
 			n.processes = append(n.processes, n.readProcess(r.Events[first:i+1]))
@@ -274,7 +277,10 @@ func (n *node) firstPromiseAfter(at Time) Time {
 
 // deliveriesDuring returns the messages that arrived from a peer during a span.
 func (n *node) deliveriesDuring(peer uint8, s span) []*events.Event {
-	all := n.deliveries[peer]
+	return eventsWithin(n.deliveries[peer], s)
+}
+
+func eventsWithin(all []*events.Event, s span) []*events.Event {
 	byTime := func(e *events.Event, at Time) int { return cmp.Compare(e.At, at) }
 	first, _ := slices.BinarySearchFunc(all, s.from, byTime)
 	end, _ := slices.BinarySearchFunc(all, s.to, byTime)

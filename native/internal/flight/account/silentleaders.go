@@ -1,9 +1,9 @@
 package account
 
 import (
+	"cmp"
 	"slices"
 
-	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/internal/flight/events"
 	"github.com/synodlab/synod/native/internal/timeline"
 )
@@ -29,7 +29,7 @@ func (h *History) findSilentLeaders() {
 			continue
 		}
 
-		campaign := h.campaignBetween(old, next)
+		campaign := min(cmp.Or(next.promisedAt, next.from), next.from)
 		s, doubters := h.doubtedSilence(old, campaign)
 		if doubters == nil {
 			s = h.missedSilence(old, campaign)
@@ -57,16 +57,18 @@ func (h *History) missedSilence(old *term, campaign Time) span {
 // doubtedSilence returns the silence of a leader that has led to a campaign, with the nodes that have
 // doubted the leader during it. It returns no nodes if there was no such silence.
 func (h *History) doubtedSilence(old *term, campaign Time) (s span, doubters []uint8) {
-	doubts := map[uint8]span{}
+	doubtedAt := map[uint8]Time{}
 	s.from = old.from + 1
 	for _, n := range h.nodes {
-		if doubt, found := n.lastDoubt(old.leader(), span{old.from, campaign + 1}); found {
-			doubts[n.Node] = doubt
-			s.from = max(s.from, doubt.from)
-			s.to = max(s.to, doubt.to)
+		for _, e := range eventsWithin(n.suspects[old.leader()], span{old.from, campaign + 1}) {
+			if length, isDoubt := events.ParseSilence(n.Value(e)); isDoubt {
+				doubtedAt[n.Node] = e.At
+				s.from = max(s.from, e.At-length)
+				s.to = max(s.to, e.At)
+			}
 		}
 	}
-	if len(doubts) == 0 {
+	if len(doubtedAt) == 0 {
 		return span{}, nil
 	}
 
@@ -80,7 +82,7 @@ func (h *History) doubtedSilence(old *term, campaign Time) (s span, doubters []u
 	mayHaveHeard := 0
 	c := h.configAt(s.from)
 	for _, id := range c.voters {
-		if doubt, found := doubts[id]; found && doubt.to > s.from {
+		if doubtedAt[id] > s.from {
 			doubters = append(doubters, id)
 		} else if id == old.leader() || !h.covers(id, s.from) {
 			mayHaveHeard++
@@ -90,22 +92,6 @@ func (h *History) doubtedSilence(old *term, campaign Time) (s span, doubters []u
 		return span{}, nil
 	}
 	return s, doubters
-}
-
-// lastDoubt returns the silence after which a node has last doubted a leader during a span.
-func (n *node) lastDoubt(leader uint8, during span) (silence span, found bool) {
-	for _, p := range n.processes {
-		for _, e := range p.eventsDuring(during) {
-			if e.Kind != trace.Note || e.Peer != leader {
-				continue
-			}
-			if length, ok := events.ParseSilence(n.Value(&e)); ok {
-				silence = span{e.At - length, e.At}
-				found = true
-			}
-		}
-	}
-	return silence, found
 }
 
 // isGivenUp reports whether the followers have lost a term's leader for good by the given time.
@@ -122,19 +108,4 @@ func (h *History) replacementBands() (all []Band) {
 		}
 	}
 	return all
-}
-
-// campaignBetween returns when a recording first shows a ballot of the election that ends a term.
-func (h *History) campaignBetween(old, next *term) Time {
-	first := next.from
-	for _, n := range h.nodes {
-		for _, p := range n.processes {
-			for _, e := range p.eventsDuring(span{next.from - maxElectionTime, first}) {
-				if e.Ballot > old.ballot && e.Kind != trace.Configure {
-					first = min(first, e.At)
-				}
-			}
-		}
-	}
-	return first
 }

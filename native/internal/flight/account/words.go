@@ -119,6 +119,9 @@ func nodesText(nodes []uint8, leader uint8) string {
 	return pick(nodes, "node ", "nodes ") + listText(names)
 }
 
+// NodesText names nodes in a sentence, as in "nodes 1, 2 and 3".
+func NodesText(nodes []uint8) string { return nodesText(nodes, 0) }
+
 func nodeText(id uint8) string { return nodesText([]uint8{id}, 0) }
 
 // pick chooses between the singular and the plural.
