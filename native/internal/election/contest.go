@@ -88,7 +88,8 @@ func (c *contest) isContinuedBy(next account.Election) bool {
 	ending := c.first(c.won, nextBegan, func(x *trace.Record) bool {
 		return (x.Kind == trace.StepDown && x.Node == c.winner) || (c.isNote(x, trace.Suspects) && x.To == c.winner)
 	})
-	return at-c.at(c.won) < rivalryMicros && ending == none && !c.isAbsent(c.winner, at)
+	isSoon := at-c.at(c.won) < rivalryMicros && c.node(next.Old.Leader) == c.winner
+	return isSoon && ending == none && !c.isAbsent(c.winner, at)
 }
 
 // findMessages selects phase 1 of the winning ballot, and of the ballots that competed with it.
@@ -150,8 +151,10 @@ func (c *contest) arrivesBefore(message, end int) bool {
 
 // findSuspicions selects each node's last suspicion of the old leader before the victory.
 func (c *contest) findSuspicions() {
+	// The log need not have the old leader's victory.
+	termStart := max(c.start, c.after(c.logTime(c.oldTerm.From)))
 	for n := range trace.Node(len(c.Nodes)) {
-		i := c.last(c.start, c.won, func(x *trace.Record) bool {
+		i := c.last(termStart, c.won, func(x *trace.Record) bool {
 			return c.isNote(x, trace.Suspects) && x.Node == n && x.To == c.old
 		})
 		if i == none {
