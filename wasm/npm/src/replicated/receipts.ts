@@ -6,7 +6,8 @@
 //
 // A peer's receipts bind a replica until that peer restarts, if it was answering before the replica
 // started. A deploy has then reached the replica first, so the peer runs the earlier code. Any other
-// difference between running replicas is for the majority to decide.
+// difference between running replicas is for the majority to decide. In that decision, a peer whose
+// replay has broken a receipt stands by the receipt, and not by its new results.
 
 import type { Outcome } from "./outcome";
 import { NODES } from "./places";
@@ -36,8 +37,14 @@ export interface Announcement {
   /** Its own receipt, and the one of another replica that its results contradict. */
   own?: Receipt | undefined;
   broken?: Receipt | undefined;
+  /** The name of a receipt that a peer has broken, but that this replica's results repeat. */
+  upheld?: string | undefined;
   /** The running instance has issued `own`. */
   live?: boolean;
+}
+
+function nameOf({ node, slot }: Receipt): string {
+  return `${node}/${slot}`;
 }
 
 export class Receipts {
@@ -51,9 +58,10 @@ export class Receipts {
   private unstored = 0;
   /** The receipts that must hold before this replica answers. */
   private due: Receipt[];
-  /** The peers that have been heard. For one that binds this replica, the next receipt to check. */
-  private heard = new Set<number>();
+  /** The latest word of each peer. For one that binds this replica, the next receipt to check. */
+  private heard = new Map<number, Announcement>();
   private seniors = new Map<number, Receipt | undefined>();
+  private upheld: string | undefined;
   private live = false;
   private results = new Results(0);
 
@@ -69,7 +77,8 @@ export class Receipts {
   }
 
   get announcement(): Announcement {
-    return { own: this.latest[this.node] ?? undefined, broken: this.broken, live: this.live };
+    const { broken, upheld, live } = this;
+    return { own: this.latest[this.node] ?? undefined, broken, upheld, live };
   }
 
   get allChecked(): boolean {
@@ -130,14 +139,14 @@ export class Receipts {
     this.save();
   }
 
-  note(peer: number, { own, broken, live }: Announcement): void {
+  note(peer: number, announcement: Announcement): void {
+    const { own, broken, live } = announcement;
     const isFirst = !this.heard.has(peer);
-    this.heard.add(peer);
+    this.heard.set(peer, announcement);
     if (!live) this.seniors.delete(peer);
     else if (isFirst) this.seniors.set(peer, undefined);
     // The replica that has issued a broken receipt may be out of reach.
-    if (isFirst && broken && broken.slot > (this.latest[broken.node]?.voided ?? 0))
-      this.due.push(broken);
+    if (isFirst && broken && !this.isWithdrawn(broken)) this.due.push(broken);
     if (!own) return;
     if (isFirst) this.due.push(own);
     if (own.voided) this.discard(peer, own);
@@ -160,9 +169,10 @@ export class Receipts {
       if (newest.slot <= applied) reached.push(newest);
       this.seniors.set(peer, newest.slot > applied ? newest : undefined);
     }
+    this.upheld = undefined;
     if (this.broken || !repeatable) return;
 
-    this.broken = reached.find((receipt) => !this.holds(receipt));
+    this.broken = reached.find((receipt) => !this.holds(receipt)) ?? this.checkBroken(applied);
     if (!this.broken || this.broken.node === this.node) return;
     // The next start must find the same evidence, even if it hears nothing from that peer.
     this.latest[this.broken.node] = this.broken;
@@ -173,6 +183,29 @@ export class Receipts {
   keep(peer: number, checkedSlot: number): void {
     const slot = this.latest[peer]?.slot ?? 0;
     if (slot > Math.max(this.storedSlots[peer]!, checkedSlot, this.results.base)) this.save();
+  }
+
+  /**
+   * Checks the receipts that the peers have broken since this replica started. It returns one that
+   * this replica breaks too, if the third replica upholds it, or has broken a receipt itself.
+   */
+  private checkBroken(applied: number): Receipt | undefined {
+    for (const [peer, { broken }] of this.heard) {
+      if (!broken || broken.slot > applied || this.isWithdrawn(broken)) continue;
+      if (this.holds(broken)) {
+        this.upheld = nameOf(broken);
+        continue;
+      }
+      const third = this.heard.get(NODES.find((node) => node !== peer && node !== this.node)!);
+      const isOutvoted = third?.upheld === nameOf(broken);
+      if (isOutvoted) this.withdraw();
+      if (isOutvoted || third?.broken) return broken;
+    }
+    return undefined;
+  }
+
+  private isWithdrawn({ node, slot }: Receipt): boolean {
+    return slot <= (this.latest[node]?.voided ?? 0);
   }
 
   /** Drops the receipts that a peer has withdrawn. */

@@ -270,6 +270,9 @@ export class State {
     // Without a version, a difference with no side known to be wrong must not let the log grow.
     const hasCompared = overdue || this.jsonWarning || digestPeers.every(agrees);
     if (!agreed && (machine.version || !this.logIsLong || !hasCompared)) return undefined;
+    // Format 1 would include commands that no peer has compared, so a short log awaits another check.
+    const skipsComparison = !machine.version && this.uncheckedBytes > 0;
+    if (skipsComparison && this.snapshotBytes && !this.logIsLong) return undefined;
     this.candidate = undefined;
     // Format 1 has no place for later entries, so the state is saved again.
     const parts = machine.version ? candidate : this.trySave(() => this.saveWhole());

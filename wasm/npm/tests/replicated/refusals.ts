@@ -138,6 +138,34 @@ for (const [name, Base] of Object.entries<typeof V0>({ V0, V1 })) {
     await rig.expect([SECRET, 1, 2, "last"]);
   });
 
+  for (const asleep of [false, true])
+    for (const compared of [false, true])
+      scenario(
+        `${name} meets a new rule during its deploy: asleep ${asleep}, compared ${compared}`,
+        Base,
+        async (rig, p) => {
+          await saveSecret(rig);
+          if (!asleep) await rig.via(1).propose({ op: "time" });
+          rig.deploy(Picky, [0]);
+          assert.deepEqual(await rig.via(0).read(), [SECRET]);
+          assert.equal(await rig.via(1).propose(add("last")), 2);
+          if (compared) await rig.problems();
+
+          // The second restart of replica 1 must find the same evidence.
+          for (let i = 0; i < 2; i++) {
+            rig.deploy(Picky, [1]);
+            await expectRefusal(rig, [1, 0]);
+            assert.deepEqual(await rig.group.read(), [SECRET, "last"]);
+          }
+          rig.deploy(Picky, [2]);
+          await expectRefusal(rig, [2, 1, 0]);
+          await p.sleep(QUIET_MS);
+          await expectRefusal(rig);
+          rig.deploy(Base);
+          await rig.expect([SECRET, "last"]);
+        },
+      );
+
   scenario(`${name} refuses on an outvoted replica until the rollback`, Base, async (rig, p) => {
     await saveSecret(rig);
     const slots = rig.snapshotSlots();
