@@ -26,7 +26,7 @@ func TestGoMachineWorksOnSimulatedDurableObjects(t *testing.T) {
 	dir := newProject(t)
 	for _, variant := range []string{"plain", "versioned", "crashing", "unsorted", "unrestorable",
 		"misreading", "omitting", "extended", "counting", "unregistered",
-		"shouting", "json", "jsonAdded", "jsonRenamed", "measuring"} {
+		"shouting", "json", "jsonAdded", "jsonRenamed", "jsonMigrated", "measuring"} {
 		run(t, ".", "env", "GOOS=wasip1", "GOARCH=wasm", "go", "build", "-buildmode=c-shared",
 			"-buildvcs=false", "-ldflags=-X main.variant="+variant,
 			"-o", filepath.Join(dir, variant+".wasm"), "./testdata/journal")

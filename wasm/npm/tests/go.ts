@@ -213,7 +213,7 @@ scenario("a changed result is refused until the rollback", Plain, async (rig) =>
 
 const Json = load("json");
 
-scenario("a snapshot in JSON may gain a property, but not lose one", Json, async (rig) => {
+scenario("a snapshot in JSON may gain a property, but not lose its data", Json, async (rig) => {
   await saveOneCommand(rig);
   const Added = load("jsonAdded");
   for (const node of NODES) {
@@ -230,6 +230,22 @@ scenario("a snapshot in JSON may gain a property, but not lose one", Json, async
   await rig.problems();
   await expectJournal(rig, "1/0/old;2/0/b;3/0/b;4/0/b;");
 });
+
+scenario(
+  "a snapshot in JSON may drop a property, or migrate it",
+  load("jsonAdded"),
+  async (rig) => {
+    await saveOneCommand(rig);
+    for (const Class of [Json, load("jsonMigrated")])
+      for (const node of NODES) {
+        rig.deploy(Class, [node]);
+        assert.equal(await call(rig.via(node), "propose", "b"), "b");
+        await rig.problems();
+      }
+    assert.match(await read(rig), /^1\/0\/old;(\d\/0\/b;){6}$/);
+    assert.doesNotMatch(rig.platform.logs.join(), /does not answer/);
+  },
+);
 
 const ACCEPT = { acceptNewFormat: true };
 

@@ -84,7 +84,7 @@ export class Audit {
   private checkedBefore: number;
   private firstHeardAt: number | undefined;
   private hasWaited = false;
-  private hasAdded = false;
+  private hasNewForm = false;
 
   constructor(
     private node: number,
@@ -193,6 +193,20 @@ export class Audit {
     for (const node of NODES) this.compare(node, slot);
   }
 
+  /**
+   * Makes the check of the current state the stored one, if only the form of the state has changed,
+   * and all replicas have the new form. Their logs can then be trimmed again.
+   */
+  adoptForm(check: Check): void {
+    const { evidence, others } = this;
+    // A class with a new version has promised the old form, so that it can be rolled back.
+    if (!evidence.finding?.excused || check.classVersion !== evidence.stored?.classVersion)
+      return;
+    const agrees = ({ standing, agreed, compared }: Peer) =>
+      serves(standing) && agreed > evidence.slot && agreed === compared;
+    if (check.digest && this.serves && others.every(agrees)) evidence.keep(check);
+  }
+
   /** Moves the stored check to a later slot, at which the peers make none. */
   advance(slot: number, digest: string | undefined): void {
     const { stored, finding } = this.evidence;
@@ -267,8 +281,9 @@ export class Audit {
     if (this.applied < evidence.slot || !receipts.allChecked || this.awaitsPeer) return "pending";
     // Only a difference is worth the cost of restoring the snapshot on a spare.
     const differs = Object.keys(this.disputes).length > 0;
-    this.hasAdded ||= evidence.repeatable && (!!finding || (differs && evidence.extendsSnapshot));
-    if (!this.hasAdded && evidence.repeatable)
+    this.hasNewForm ||=
+      evidence.repeatable && (!!finding || (differs && evidence.reshapesSnapshot));
+    if (!this.hasNewForm && evidence.repeatable)
       return Object.values(this.disputes).some(({ excused }) => excused) ? "excused" : "sound";
     this.excuseDisputes();
     return "excused";
@@ -347,7 +362,7 @@ export class Audit {
     peer.compared = Math.max(peer.compared, slot);
     if (ours === theirs) {
       peer.agreed = Math.max(peer.agreed, slot);
-      // A replica with new storage cannot see by itself that its class has added a property.
+      // A replica with new storage cannot see by itself that its class has another form.
       if (peer.standing === "excused" && slot === this.storedSlot) this.evidence.noteExtended();
       if (dispute && slot >= dispute.slot) this.clearDispute(node);
     } else if (!dispute) {

@@ -232,6 +232,20 @@ export class Code {
     }
   }
 
+  /** Reports whether a spare saves the same state again after it has restored this one. */
+  restoresExactly(version: number): boolean {
+    const text = toText(this.save(version), version)!;
+    const spare = this.spare();
+    if (spare.guest) spare.guest.testsOnly = true;
+    spare.restore(fromText(text, version), version);
+    const again = toText(spare.save(version), version)!;
+    return again === text || !difference(fromText(text, version), fromText(again, version), []);
+  }
+
+  holdsOtherValue(field: string, value: unknown): boolean {
+    return this.fields.holdsOtherValue(field, value);
+  }
+
   /** Returns the names of the fields that differ from those of a new instance. */
   filledFields(version: number): string[] {
     const fresh = this.spare();

@@ -2,8 +2,9 @@
 // check. This finds a change that was deployed to all replicas at once.
 
 import type { Code } from "./code";
+import { type Change, changeSince } from "./form";
 import { Machine } from "./machine";
-import { type Change, changeSince, fitsOutline, outlineOf } from "./outline";
+import { fitsOutline, outlineOf } from "./outline";
 import { toText, unpack } from "./parts";
 import type { Check, Store } from "./store";
 
@@ -68,9 +69,9 @@ export class Evidence {
     return this.baseIsExact && this.unrepeatableSlot <= this.base.slot;
   }
 
-  /** Whether the class saves all that is in the snapshot, and more. This may restore a spare. */
-  get extendsSnapshot(): boolean {
-    return this.snapshotChange === "extended";
+  /** Whether the class saves the snapshot's data in another form. This may restore a spare. */
+  get reshapesSnapshot(): boolean {
+    return this.snapshotChange === "reshaped";
   }
 
   get finding(): Finding | undefined {
@@ -110,7 +111,7 @@ export class Evidence {
     this.change = undefined;
   }
 
-  /** Notes that the stored check is of a state to which the class has added a property. */
+  /** Notes that the stored check is of a state whose form the class has changed. */
   noteExtended(): void {
     if (this.stored && this.repeated === this.stored && !this.stored.extended)
       this.accept({ ...this.stored, extended: true });
@@ -142,7 +143,7 @@ export class Evidence {
   /** Stores a check of the current state, for the next start to repeat. */
   keep(check: Check): void {
     const wasExtended = this.stored?.extended && this.slot > this.base.slot;
-    const extended = this.differsInForm || this.change === "extended" || wasExtended || undefined;
+    const extended = this.differsInForm || this.change === "reshaped" || wasExtended || undefined;
     this.accept({ ...check, outline: outlineOf(this.machine), extended });
   }
 
@@ -197,8 +198,8 @@ export class Evidence {
 
   private changedOnlyInForm({ slot, outline, extended }: Check): boolean {
     if (outline && fitsOutline(this.machine, outline)) return true;
-    if (this.extendsSnapshot) return true;
-    // The check was of the snapshot itself, or a class that had added a property has made it.
+    if (this.reshapesSnapshot) return true;
+    // The check was of the snapshot itself, or a class with another form has made it.
     const isExplained = slot === this.base.slot || extended === true;
     return isExplained && this.snapshotChange === "none";
   }

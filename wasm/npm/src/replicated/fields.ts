@@ -47,6 +47,12 @@ export class Fields {
     return comparison.equal(dataOf(this.user, name), dataOf(other.user, name));
   }
 
+  /** Reports whether the instance has a field of this name, and its value is another one. */
+  holdsOtherValue(name: string, value: unknown): boolean {
+    if (!dataKeys(this.user).includes(name)) return false;
+    return !new Comparison({}, this.user).equal(value, dataOf(this.user, name));
+  }
+
   /** Reports whether a field appears to hold the version that a method was given. */
   holdsVersion(name: string, version: number): boolean {
     return /version/i.test(name) && dataOf(this.user, name) === version;

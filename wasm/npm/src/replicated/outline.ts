@@ -1,8 +1,9 @@
 // Tells a class that has only added a property to its state from one that has changed the state.
-// Both have another digest than the stored one, but only the second must stop answering.
+// Both have another digest than the stored one, but only the second must stop answering. For other
+// changes of its form, see form.ts.
 
 import type { Code } from "./code";
-import { bytesOf, revive } from "./codec";
+import { bytesOf } from "./codec";
 import { split } from "./digest";
 import type { Machine } from "./machine";
 import { toText } from "./parts";
@@ -15,9 +16,6 @@ const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const EXACT_CHARACTERS = 15;
 /** It must match every such number, or the form of one would depend on the rest of the text. */
 const MAY_HAVE_LONG_NUMBER = /[\d.eE+-]{16}/;
-
-/** How a class changes a snapshot merely by restoring and saving it. */
-export type Change = "none" | "extended" | "lost";
 
 /** The hashes of the paths of a state's properties, and of the values at those paths. */
 export interface Outline {
@@ -39,61 +37,10 @@ export function parseExactly(text: string): unknown[] | undefined {
 }
 
 /** Opens a guest's snapshot, if it is JSON. */
-function contentOf(code: Code, saved: unknown): unknown {
+export function contentOf(code: Code, saved: unknown): unknown {
   if (!code.guest) return saved;
   const { slot, snapshot } = saved as { slot: number; snapshot: Uint8Array };
   return [slot, parseExactly(toText(bytesOf(snapshot)!)) ?? snapshot];
-}
-
-function isEmpty(value: unknown): boolean {
-  if (!value) return true;
-  const { label, children } = split(value);
-  return /^(Array|Map|Set|Object)$/.test(label) && !children.length;
-}
-
-class Comparison {
-  added = false;
-  droppedEmpty = false;
-
-  /** Reports whether `after` has every value of `before`, apart from empty properties. */
-  keeps(before: unknown, after: unknown): boolean {
-    const [old, now] = [split(before), split(after)];
-    if (old.label !== now.label) return false;
-    if (!old.steps || !now.steps)
-      return (
-        old.children.length === now.children.length &&
-        old.children.every((child, i) => this.keeps(child, now.children[i]))
-      );
-
-    const remaining = new Map(now.steps.map((name, i) => [name, now.children[i]]));
-    for (const [i, name] of old.steps.entries()) {
-      const [child, counterpart] = [old.children[i], remaining.get(name)];
-      if (remaining.delete(name)) {
-        if (!this.keeps(child, counterpart)) return false;
-      } else if (isEmpty(child)) this.droppedEmpty = true;
-      else return false;
-    }
-    this.added ||= remaining.size > 0;
-    return true;
-  }
-}
-
-/** Compares a `state`, as JSON.parse has read it, with a machine that has just restored it. */
-export function changeSince(state: unknown, { code, version }: Machine): Change {
-  const comparison = new Comparison();
-  try {
-    const saved = code.save(version);
-    const before = version ? revive(state) : state;
-    const after = version ? saved : JSON.parse(JSON.stringify({ saved })).saved;
-    if (!comparison.keeps(contentOf(code, before), contentOf(code, after))) return "lost";
-  } catch {
-    // An earlier class could save this state.
-    return "lost";
-  }
-  // An empty property may go, so that adding it can be rolled back. But if another one comes in its
-  // place, it may have been renamed, and its new default need not be empty.
-  if (comparison.added) return comparison.droppedEmpty ? "lost" : "extended";
-  return "none";
 }
 
 /** Continues a 32-bit FNV-1a hash. Its results are stored, so this must not change. */

@@ -264,7 +264,7 @@ export class State {
     // while a replica is wrong, a rollback needs the log.
     if (!audit.isSettled || audit.anyIsWrong) return undefined;
     const agrees = (node: number) => audit.compared(node, this.checked.slot);
-    const overdue = this.logBytes > this.snapshotBytes + OVERDUE_BYTES;
+    const overdue = this.isOverdue;
     const agreed =
       !audit.mustKeepLog && NODES.some(agrees) && (overdue || digestPeers.every(agrees));
     // Without a version, a difference with no side known to be wrong must not let the log grow.
@@ -301,6 +301,10 @@ export class State {
       if (error instanceof GroupError) return false;
       throw error;
     }
+  }
+
+  private get isOverdue(): boolean {
+    return this.logBytes > this.snapshotBytes + OVERDUE_BYTES;
   }
 
   private get stateIsSmall(): boolean {
@@ -362,6 +366,8 @@ export class State {
     const check = { slot, version, classVersion: code.version, failures, digest, ...omitted };
     if (slot === this.audit.storedSlot)
       this.audit.evidence.repeat(check, digest ?? this.digestUntested());
+    // Until it is overdue, the log is kept for a rollback, which may need the old form.
+    if (this.isOverdue && slot > this.audit.storedSlot) this.audit.adoptForm(check);
     this.audit.record(check);
   }
 

@@ -37,7 +37,7 @@ export interface Check {
   digest: string | undefined;
   /** It is null if the state has too many different properties. Package 0.12 stores none. */
   outline?: Outline | null;
-  /** The class had added a property to the state in the snapshot. */
+  /** The class saved the state in the snapshot in another form. */
   extended?: boolean | undefined;
   /** The fields that the class did not save, and that the digest therefore does not cover. */
   omitted?: string[];

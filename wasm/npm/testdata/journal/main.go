@@ -22,9 +22,10 @@ const addedField = "pages=0;"
 
 // jsonFormats has the snapshots of the variants that write JSON.
 var jsonFormats = map[string]string{
-	"json":        `{"Text":%q}`,
-	"jsonAdded":   `{"Text":%q,"Pages":1}`,
-	"jsonRenamed": `{"Body":%q}`,
+	"json":         `{"Text":%q}`,
+	"jsonAdded":    `{"Text":%q,"Pages":1}`,
+	"jsonRenamed":  `{"Body":%q}`,
+	"jsonMigrated": `{"Body":%q}`,
 }
 
 type journal struct {
@@ -120,6 +121,9 @@ func (j *journal) Restore(r io.Reader) error {
 	if format, ok := jsonFormats[variant]; ok {
 		// As in package json, a missing property is no error.
 		name, _, _ := strings.Cut(format, ":")
+		if variant == "jsonMigrated" {
+			b = bytes.Replace(b, []byte(`{"Text"`), []byte(name), 1)
+		}
 		_, value, _ := strings.Cut(string(b), name+":")
 		text, _, _ := strings.Cut(strings.TrimPrefix(value, `"`), `"`)
 		j.text = []byte(text)

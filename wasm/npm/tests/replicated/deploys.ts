@@ -259,12 +259,14 @@ scenario("a snapshot that would break a rollback is not stored", Listing1, async
   await rig.group.propose(add("a"));
   await p.sleep(QUIET_MS);
   rig.deploy(Reshaped);
-  await assert.rejects(rig.fillLog(), { code: "state" });
+  const slots = rig.snapshotSlots();
+  await rig.fillLog(90);
+  assert.deepEqual(rig.snapshotSlots(), slots);
   assert.match(await rig.problems(), /must apply and save alike/);
   rig.deploy(Listing1);
   await rig.expect(["a"]);
   rig.deploy(Reshaped);
-  // No replica can tell another form from a state that was misread.
+  // A rise would rule out the rollback, so it needs a state that is known to be the same.
   await assert.rejects(rig.group.propose(prepend("b")), { code: "state" });
   await rig.group.recover(0);
   await rig.group.propose(prepend("b"));

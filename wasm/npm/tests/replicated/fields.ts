@@ -125,11 +125,11 @@ for (const [Old, New] of [
   });
 
 for (const Dropping of [Conditional, Untitled])
-  scenario(`${Dropping.name} may not drop a saved default`, Defaulting, async (rig, p) => {
+  scenario(`${Dropping.name} may drop a saved default`, Defaulting, async (rig, p) => {
     await rig.group.propose(add("a"));
     await p.sleep(QUIET_MS);
     rig.deploy(Dropping);
-    await assert.rejects(rig.group.propose(add("b")), { code: "state" });
+    await rig.group.propose(add("b"));
     rig.deploy(Recipe);
-    await rig.expect(["Untitled", "a"]);
+    await rig.expect(["Untitled", "a", "b"]);
   });
