@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path"
 	"strconv"
 	"strings"
@@ -37,6 +38,10 @@ type lockRun struct {
 }
 
 func lockCommandLine(t *testing.T, endpoints string, ttl int, script string) *exec.Cmd {
+	// If the tests run in a script's background, commands would inherit that SIGINT is ignored.
+	if signal.Ignored(os.Interrupt) {
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	}
 	c := synod(t.Context(), "ctl", "lock", "job", "--endpoint", endpoints, "--dial-timeout", "1m",
 		"--command-timeout", "10s", "--ttl", strconv.Itoa(ttl), "--", "sh", "-c", script)
 	c.Env = append(c.Env, "GORACE=atexit_sleep_ms=0")
@@ -44,7 +49,11 @@ func lockCommandLine(t *testing.T, endpoints string, ttl int, script string) *ex
 }
 
 func startLock(t *testing.T, endpoints string, ttl int, script string) *lockRun {
-	r := &lockRun{t: t, cmd: lockCommandLine(t, endpoints, ttl, script)}
+	return startLockCommand(t, lockCommandLine(t, endpoints, ttl, script))
+}
+
+func startLockCommand(t *testing.T, lock *exec.Cmd) *lockRun {
+	r := &lockRun{t: t, cmd: lock}
 	r.cmd.Stderr = &r.log
 	r.cmd.WaitDelay = time.Second // a process that survives must fail the test, and not block it
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -75,6 +84,11 @@ func (r *lockRun) processes(count int) (ids []int) {
 		ids = append(ids, id)
 	}
 	return ids
+}
+
+// signalGroup sends a signal to synod's process group, as a terminal does.
+func (r *lockRun) signalGroup(s syscall.Signal) {
+	require.NoError(r.t, syscall.Kill(-r.cmd.Process.Pid, s))
 }
 
 func (r *lockRun) requireExitCode(want int) {
@@ -135,6 +149,57 @@ func TestLockStopsItsCommandBeforeTheNextHolderStarts(t *testing.T) {
 	first.requireExitCode(1)
 	require.Contains(t, first.log.String(), "lost the lock")
 	next.requireExitCode(0)
+}
+
+func TestSuspendedLockStopsItsCommandBeforeTheNextHolderStarts(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const ttl = 40 // see the previous test
+	type contest struct {
+		first, next *lockRun
+	}
+	var contests []contest
+	for _, suspend := range []func(*lockRun){
+		func(r *lockRun) { r.signalGroup(syscall.SIGTSTP) },
+		func(r *lockRun) { r.signalGroup(syscall.SIGSTOP) },
+		func(r *lockRun) { require.NoError(t, r.cmd.Process.Signal(syscall.SIGSTOP)) },
+	} {
+		endpoint := newLoneNode(t).addrs[0].client
+		first := startLock(t, endpoint, ttl,
+			`sh -c 'trap "echo asked; exit" TERM; sleep 600 & wait' & `+stubbornFamily)
+		first.line()
+		family := first.processes(3)
+		// The next holder counts the processes that are left when it starts.
+		next := startLock(t, endpoint, 60,
+			fmt.Sprintf("ls -d /proc/%d /proc/%d /proc/%d | wc -l", family[0], family[1], family[2]))
+		suspend(first)
+		contests = append(contests, contest{first, next})
+	}
+
+	for _, c := range contests {
+		require.Equal(t, "0", c.next.line())
+		c.next.requireExitCode(0)
+		require.Equal(t, "asked", c.first.line())
+		c.first.signalGroup(syscall.SIGCONT)
+		c.first.requireExitCode(1)
+		require.Contains(t, c.first.log.String(), "lost the lock")
+	}
+}
+
+func TestBrieflySuspendedLockKeepsItsCommand(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const ttl = 15 * time.Second
+	c := newLoneNode(t)
+	r := startLock(t, c.addrs[0].client, int(ttl.Seconds()), "echo started; read line")
+	r.line()
+
+	r.signalGroup(syscall.SIGTSTP)
+	time.Sleep(ttl / 5)
+	r.signalGroup(syscall.SIGCONT)
+	time.Sleep(ttl)
+	fmt.Fprintln(r.input)
+	r.requireExitCode(0)
 }
 
 func TestLockKillsItsCommandWhenTheLockOrSynodIsGone(t *testing.T) {
@@ -239,6 +304,36 @@ func TestLockDeliversEachSignalOnce(t *testing.T) {
 	require.NoError(t, syscall.Kill(synodAlone, syscall.SIGTERM))
 	r.requireExitCode(9)
 	require.Zero(t, contenders())
+}
+
+func TestSignalForTheLockSparesTheChildrenOfItsCommand(t *testing.T) {
+	t.Parallel()
+	r := startLock(t, newLoneNode(t).addrs[0].client, 60, `trap 'echo asked' TERM; exec 3<&0
+		sh -c 'echo ready; read line; echo finished' <&3 & wait; wait`)
+	r.line()
+	require.NoError(t, r.cmd.Process.Signal(syscall.SIGTERM))
+	require.Equal(t, "asked", r.line())
+	fmt.Fprintln(r.input)
+	require.Equal(t, "finished", r.line())
+	r.requireExitCode(0)
+}
+
+func TestLockedCommandInheritsIgnoredSignalsAndMayHandleThem(t *testing.T) {
+	t.Parallel()
+	c := newLoneNode(t)
+	lock := lockCommandLine(t, c.addrs[0].client, 60, `kill -INT $$; kill -HUP $$
+		exec env --default-signal=INT sh -c 'trap "exit 9" INT; echo alive; while sleep 0.05; do :; done'`)
+	lock.Args = append([]string{"sh", "-c", `trap '' INT HUP; exec "$@"`, "sh"}, lock.Args...)
+	lock.Path = "/bin/sh"
+	r := startLockCommand(t, lock)
+	require.Equal(t, "alive", r.line())
+
+	// The command may run before synod has installed its own handler.
+	c.eventually("the command to handle SIGINT", func() bool {
+		require.NoError(t, r.cmd.Process.Signal(os.Interrupt))
+		return !anyIsRunning(r.cmd.Process.Pid)
+	})
+	r.requireExitCode(9)
 }
 
 func TestLockedCommandUsesTheTerminal(t *testing.T) {

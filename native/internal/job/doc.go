@@ -1,10 +1,11 @@
-// Package job runs a command so that neither it nor its descendants outlive the calling process,
-// even if that process is killed.
+// Package job runs a command so that neither it nor its descendants outlive a deadline or the
+// calling process, even if that process is stopped or killed.
 //
 // On Unix, the command's parent is a guard, which is a second copy of this program. The guard reads
-// orders from a pipe, and kills all its descendants when that pipe closes. All three processes stay
-// in the caller's process group, so a terminal treats them as one command. The guard finds its
-// descendants by their parents, because programs such as timeout start groups of their own.
+// orders from a socket, and kills all its descendants when that socket closes or the deadline passes.
+// All three processes stay in the caller's process group, so a terminal treats them as one command,
+// but the guard keeps running after Ctrl-Z. It finds its descendants by their parents, because
+// programs such as timeout start groups of their own.
 //
 // On Linux, the guard adopts orphans, so none can escape. On macOS, it looks for new descendants
 // periodically, and misses one that is orphaned in between. Windows has job objects for all this.

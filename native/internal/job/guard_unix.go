@@ -3,10 +3,10 @@
 package job
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"slices"
 	"strconv"
@@ -51,7 +51,7 @@ func RunIfGuard() {
 type guard struct {
 	family
 	command     int                          // its process ID
-	orders      chan byte                    // closed when the parent ends, or kills the job
+	orders      chan syscall.Signal          // see orderReader.relay
 	received    map[syscall.Signal]time.Time // when the guard itself last got each signal
 	terminating bool
 }
@@ -61,18 +61,29 @@ func runGuard(descriptor string, args []string) (exitCode int, err error) {
 	if err != nil {
 		return 1, err
 	}
-	syscall.CloseOnExec(fd)
+	conn, err := privateConn(fd)
+	if err != nil {
+		return 1, err
+	}
+	reader := &orderReader{conn: conn}
+	if inTime, err := reader.begin(); !inTime {
+		return 1, err
+	}
 	g := &guard{
-		orders:   make(chan byte),
+		orders:   make(chan syscall.Signal),
 		received: map[syscall.Signal]time.Time{},
 	}
-	go g.readOrders(os.NewFile(uintptr(fd), "orders"))
+	go reader.relay(g.orders)
 
 	signals := make(chan os.Signal, 16)
 	Notify(signals)
 	if err := g.start(args); err != nil {
 		return 1, err
 	}
+	NotifyAll(signals)
+	// The guard must keep the deadline while the terminal stops the rest of the group. It ignores
+	// these signals only now, because the command would have inherited that.
+	signal.Ignore(syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
 
 	status := g.supervise(signals)
 	g.endLeftovers()
@@ -85,17 +96,6 @@ func runGuard(descriptor string, args []string) (exitCode int, err error) {
 		return status.ExitStatus(), fmt.Errorf("exit status %d", status.ExitStatus())
 	}
 	return 0, nil
-}
-
-func (g *guard) readOrders(pipe *os.File) {
-	defer close(g.orders)
-	for in := bufio.NewReader(pipe); ; {
-		order, err := in.ReadByte()
-		if err != nil {
-			return
-		}
-		g.orders <- order
-	}
 }
 
 func (g *guard) start(args []string) error {
@@ -133,8 +133,8 @@ func (g *guard) supervise(signals <-chan os.Signal) syscall.WaitStatus {
 		case s := <-due:
 			g.passOn(s)
 		case order, open := <-g.orders:
-			if open && order != terminateOrder {
-				time.AfterFunc(echoDelay, func() { due <- syscall.Signal(order) })
+			if open && order != deadlinePassed {
+				time.AfterFunc(echoDelay, func() { due <- order })
 			} else {
 				g.stop(open)
 			}
@@ -159,7 +159,9 @@ func (g *guard) reap(ended chan<- syscall.WaitStatus) {
 func (g *guard) stop(graceful bool) {
 	g.terminating = true
 	if graceful {
-		signalAll(g.members(), syscall.SIGTERM)
+		all := g.members()
+		signalAll(all, syscall.SIGTERM)
+		signalAll(all, syscall.SIGCONT) // a stopped process cannot clean up
 		return
 	}
 	g.orders = nil // the channel is closed
@@ -173,20 +175,22 @@ func (g *guard) passOn(s syscall.Signal) {
 		return // the command has just ended
 	}
 
-	// Ctrl-C reaches the whole group. Many programs take a second one as an order to skip their
-	// cleanup, so it must not be repeated.
 	ownGroup, _ := unix.Getpgid(0) // this cannot fail for the caller
-	if group == ownGroup && time.Since(g.received[s]) < echoDelay+echoWindow {
-		delete(g.received, s)
-		return
-	}
+	sentToGroup := time.Since(g.received[s]) < echoDelay+echoWindow
+	delete(g.received, s)
 
-	// A shell acts on a request to end only once its current child has ended, so the children get
-	// such a signal too, as at a terminal. Other signals mean something only to the command.
-	asksToEnd := s == syscall.SIGINT || s == syscall.SIGTERM || s == syscall.SIGQUIT
-	signalAll(slices.DeleteFunc(g.members(), func(p process) bool {
-		return p.id != g.command && (!asksToEnd || p.group != group)
-	}), s)
+	// Kill fails only if the command has just ended, or belongs to another user.
+	switch {
+	case !sentToGroup:
+		// The command decides what happens to its children. It may want them to finish their work.
+		_ = syscall.Kill(g.command, s)
+	case group != ownGroup:
+		// Without the guard, the command's group would be the one that gets Ctrl-C.
+		_ = syscall.Kill(-group, s)
+	default:
+		// The command has the signal already. Many programs take a second Ctrl-C as an order to skip
+		// their cleanup.
+	}
 }
 
 // endLeftovers returns once the processes that the command has left behind are gone.
@@ -222,7 +226,7 @@ func (g *guard) awaitLeftovers(limit time.Duration) bool {
 			return false
 		case <-time.After(pollInterval):
 		case order, open := <-g.orders:
-			if !open || order == terminateOrder {
+			if !open || order == deadlinePassed {
 				g.stop(open)
 			}
 		}

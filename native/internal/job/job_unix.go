@@ -3,8 +3,10 @@
 package job
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -15,41 +17,47 @@ import (
 // A Job is a running command with its descendants.
 type Job struct {
 	guard  *exec.Cmd
-	orders *os.File // each byte is a signal to pass on, or terminateOrder
+	orders *net.UnixConn
 }
 
-// terminateOrder asks the guard to send SIGTERM to all processes. No signal has this number.
-const terminateOrder = 0
+// commandSignals are the signals that are meant for a command.
+var commandSignals = []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM,
+	syscall.SIGUSR1, syscall.SIGUSR2}
 
-// Notify relays the signals that are meant for a command to c.
+// Notify relays the signals that are meant for a command to c. It skips those that are ignored, as
+// under nohup, because a handler would keep the command from inheriting that. Go's runtime preserves
+// this state only for SIGHUP and SIGINT.
 func Notify(c chan<- os.Signal) {
-	signal.Notify(c, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGUSR1,
-		syscall.SIGUSR2)
-	// Under nohup, the command must inherit the ignored signal, which a handler would prevent.
-	if !signal.Ignored(syscall.SIGHUP) {
-		signal.Notify(c, syscall.SIGHUP)
+	for _, s := range commandSignals {
+		if !signal.Ignored(s) {
+			signal.Notify(c, s)
+		}
 	}
 }
 
+// NotifyAll also relays the signals that Notify skips, for which the command may install a handler.
+// Call it after Start.
+func NotifyAll(c chan<- os.Signal) { signal.Notify(c, commandSignals...) }
+
 // Start starts a command with the caller's open files, and with the given environment.
-func Start(args, env []string) (*Job, error) {
+func Start(args, env []string, d Deadline) (*Job, error) {
 	program, err := ownProgram()
 	if err != nil {
 		return nil, err
 	}
-	r, w, err := os.Pipe()
+
+	// The guard inherits its socket under the same number. With ExtraFiles, the socket would replace
+	// a descriptor that the shell may have opened for the command.
+	sockets, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return nil, os.NewSyscallError("socketpair", err)
+	}
+	inherited := sockets[1]
+	defer syscall.Close(inherited)
+	orders, err := privateConn(sockets[0])
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
-
-	// The guard inherits this copy under its own number. With ExtraFiles, the pipe would replace a
-	// descriptor that the shell may have opened for the command.
-	inherited, err := syscall.Dup(int(r.Fd()))
-	if err != nil {
-		return nil, errors.Join(err, w.Close())
-	}
-	defer syscall.Close(inherited)
 
 	guard := &exec.Cmd{
 		Path:   program,
@@ -59,33 +67,40 @@ func Start(args, env []string) (*Job, error) {
 		Stdout: os.Stdout,
 		Stderr: os.Stderr,
 	}
+	j := &Job{guard, orders}
+	j.Extend(d)
 	// If somebody kills the guard, Wait has to find the command.
 	if err := errors.Join(adoptOrphans(), guard.Start()); err != nil {
-		return nil, errors.Join(err, w.Close())
+		return nil, errors.Join(err, orders.Close())
 	}
-	return &Job{guard, w}, nil
+	return j, nil
 }
 
 // Signal passes a signal on to the command, unless that has received it too.
-func (j *Job) Signal(s os.Signal) { j.order(byte(s.(syscall.Signal))) }
+func (j *Job) Signal(s os.Signal) { j.send(order{Signal: int32(s.(syscall.Signal))}) }
 
-// Terminate asks all processes to end.
-func (j *Job) Terminate() { j.order(terminateOrder) }
+// Extend replaces the deadline, unless that has passed.
+func (j *Job) Extend(d Deadline) { j.send(deadlineOrder(d)) }
 
-func (j *Job) order(b byte) {
-	_, _ = j.orders.Write([]byte{b}) // this fails only if the job is ending anyway
+func (j *Job) send(o order) {
+	_ = binary.Write(j.orders, binary.NativeEndian, o) // this fails only if the job is ending anyway
 }
 
 // Kill ends all processes at once.
 func (j *Job) Kill() {
-	_ = j.orders.Close() // it may be closed already
+	// Both calls fail only if the job has ended already.
+	_ = j.orders.CloseWrite()
+	_ = j.guard.Process.Signal(syscall.SIGCONT) // somebody may have stopped the guard
 }
 
-// Wait waits until all processes have ended, and returns the command's exit code.
+// Wait waits until all processes have ended, and returns the command's exit code or ErrDeadline.
 func (j *Job) Wait() (int, error) {
+	defer j.orders.Close()
 	err := j.guard.Wait()
-	j.Kill()
 	if state := j.guard.ProcessState; state != nil && state.Exited() {
+		if n, _ := j.orders.Read(make([]byte, 1)); n > 0 {
+			return 0, ErrDeadline
+		}
 		return state.ExitCode(), nil
 	}
 	new(family).kill()

@@ -5,7 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
@@ -13,8 +15,10 @@ import (
 
 // A Job is a running command with its descendants.
 type Job struct {
-	command *exec.Cmd
-	object  windows.Handle
+	command  *exec.Cmd
+	object   windows.Handle
+	deadline *time.Timer
+	expired  atomic.Bool
 }
 
 // RunIfGuard does nothing, because Windows needs no guard.
@@ -23,8 +27,11 @@ func RunIfGuard() {}
 // Notify relays the signals that are meant for a command to c.
 func Notify(c chan<- os.Signal) { signal.Notify(c, os.Interrupt, syscall.SIGTERM) }
 
+// NotifyAll does nothing, because Notify skips no signal.
+func NotifyAll(chan<- os.Signal) {}
+
 // Start starts a command with the caller's standard files, and with the given environment.
-func Start(args, env []string) (*Job, error) {
+func Start(args, env []string, d Deadline) (*Job, error) {
 	// The command inherits this object, so it ends with this process from its first moment.
 	if _, err := confine(windows.CurrentProcess()); err != nil {
 		return nil, err
@@ -44,6 +51,10 @@ func Start(args, env []string) (*Job, error) {
 	j := &Job{command: c}
 	_ = c.Process.WithHandle(func(process uintptr) {
 		j.object, _ = confine(windows.Handle(process))
+	})
+	j.deadline = time.AfterFunc(time.Until(d.Kill), func() {
+		j.expired.Store(true)
+		j.Kill()
 	})
 	return j, nil
 }
@@ -68,8 +79,9 @@ func confine(process windows.Handle) (windows.Handle, error) {
 // Signal does nothing, because the console sends each event to all its processes.
 func (*Job) Signal(os.Signal) {}
 
-// Terminate does nothing, because Windows cannot ask a single process to end.
-func (*Job) Terminate() {}
+// Extend replaces the deadline, unless that has passed. Only d.Kill counts, because Windows cannot
+// ask a single process to end.
+func (j *Job) Extend(d Deadline) { j.deadline.Reset(time.Until(d.Kill)) }
 
 // Kill ends all processes at once.
 func (j *Job) Kill() {
@@ -77,10 +89,14 @@ func (j *Job) Kill() {
 	_ = j.command.Process.Kill()                // it has usually ended already
 }
 
-// Wait waits for the command, ends its descendants, and returns its exit code.
+// Wait waits for the command, ends its descendants, and returns its exit code or ErrDeadline.
 func (j *Job) Wait() (int, error) {
 	err := j.command.Wait()
+	j.deadline.Stop()
 	j.Kill()
+	if j.expired.Load() {
+		return 0, ErrDeadline
+	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.ExitCode(), nil
 	}

@@ -18,3 +18,8 @@ func adoptOrphans() error { return nil }
 
 // dieWithParent returns no attributes, because only Linux offers that.
 func dieWithParent() *syscall.SysProcAttr { return nil }
+
+// An alarm does nothing, because macOS has no timer that can continue a stopped process.
+type alarm struct{}
+
+func (*alarm) set(time.Duration) {}

@@ -55,12 +55,15 @@ func grantLease(ctx context.Context, client *clientv3.Client, login *lastLogin,
 	}, nil
 }
 
-// remaining returns the time for which the lease is certain not to expire.
-func (l *lease) remaining() time.Duration {
+// safeUntil returns the earliest time at which the lease can expire.
+func (l *lease) safeUntil() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.ttl - time.Since(l.renewedAt)
+	return l.renewedAt.Add(l.ttl)
 }
+
+// remaining returns the time for which the lease is certain not to expire.
+func (l *lease) remaining() time.Duration { return time.Until(l.safeUntil()) }
 
 // keepAlive renews the lease until ctx is done. It calls lose if the lease no longer exists.
 func (l *lease) keepAlive(ctx context.Context, lose context.CancelCauseFunc) {

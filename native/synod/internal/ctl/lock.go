@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strconv"
 	"time"
 
@@ -24,7 +25,7 @@ import (
 const lockTTL = 30
 
 var errNotRenewed = errors.New(
-	"the cluster did not renew its lease in time; check `synod status`, or allow for longer outages with --ttl")
+	"its lease was not renewed in time; unless synod was suspended, check `synod status`, or allow for longer outages with --ttl")
 
 // RunIfGuard does not return if `synod ctl lock` has started this process to guard its command.
 func RunIfGuard() { job.RunIfGuard() }
@@ -34,9 +35,9 @@ func lockCommand() *cobra.Command {
 	c.Long = `Acquire a lock, and hold it until the given command ends, or else until interrupted.
 
 The command gets standard input and signals, and its exit code is passed on. If the cluster cannot
-be reached for most of --ttl, the command and its children get SIGTERM, and then SIGKILL before the
-lock can expire. They are killed at once if the lock is taken away or synod is killed. After losing
-the lock, synod exits with 1.
+be reached or synod is suspended for most of --ttl, the command and its children get SIGTERM, and
+then SIGKILL before the lock can expire. They are killed at once if the lock is taken away or synod
+is killed. After losing the lock, synod exits with 1.
 
 A paused machine cannot stop its command in time. To fence the command's writes, use the token in
 its variable ETCD_LOCK_REV. ETCD_LOCK_KEY holds the lock's key.`
@@ -79,6 +80,10 @@ func (f *ctlFlags) runLock(c *cobra.Command, args []string) error {
 		signals: make(chan os.Signal, 16),
 	}
 	job.Notify(h.signals)
+	if len(args) == 1 {
+		// A script releases the lock with this signal, although its background jobs ignore it.
+		signal.Notify(h.signals, os.Interrupt)
+	}
 	if err := m.acquire(h.signals); err != nil {
 		_ = m.withdraw(h.timeout) // otherwise the lease expires
 		return requestFailed(err)
@@ -98,29 +103,13 @@ type holder struct {
 	signals chan os.Signal
 }
 
-// terminateMargin is how long before the lock can expire the command gets SIGTERM.
-func (h *holder) terminateMargin() time.Duration { return min(h.ttl/8, 10*time.Second) }
-
-// killMargin is how long before the lock can expire the command gets SIGKILL.
-func (h *holder) killMargin() time.Duration { return h.terminateMargin() / 4 }
-
-// await calls onSignal for each signal, until done is closed. It returns early, with the reason, if
-// the lock is lost or is about to expire.
-func (h *holder) await(done <-chan struct{}, onSignal func(os.Signal)) error {
-	for {
-		safeFor := h.remaining() - h.terminateMargin()
-		if safeFor <= 0 {
-			return errNotRenewed
-		}
-		select {
-		case <-done:
-			return nil
-		case <-h.valid.Done():
-			return context.Cause(h.valid)
-		case s := <-h.signals:
-			onSignal(s)
-		case <-time.After(safeFor):
-		}
+// deadline returns the times at which the work must stop, shortly before the lock can expire.
+func (h *holder) deadline() job.Deadline {
+	end := h.safeUntil()
+	margin := min(h.ttl/8, 10*time.Second)
+	return job.Deadline{
+		Terminate: end.Add(-margin),
+		Kill:      end.Add(-margin / 4),
 	}
 }
 
@@ -128,53 +117,61 @@ func (h *holder) runCommand(args []string) error {
 	// The last value of a variable counts, so these replace those of an enclosing lock.
 	env := append(os.Environ(), "ETCD_LOCK_KEY="+h.Key(),
 		fmt.Sprint("ETCD_LOCK_REV=", h.Header().Revision))
-	j, err := job.Start(args, env)
+	j, err := job.Start(args, env, h.deadline())
 	if err != nil {
 		return errors.Join(cli.Failed(err), h.unlock())
 	}
 
-	var result error
+	job.NotifyAll(h.signals)
+
+	var code int
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		code, err := j.Wait()
-		result = cli.Failed(err)
-		if code != 0 {
-			result = &cli.Exit{Code: code}
-		}
+		code, err = j.Wait()
 	}()
 
-	if cause := h.await(ended, j.Signal); cause != nil {
-		h.stop(j, ended)
-		return cli.Failed(fmt.Errorf("lost the lock %q and stopped the command, because %w", h.name,
-			cause))
+	lost := h.supervise(j, ended)
+	if errors.Is(err, job.ErrDeadline) {
+		lost = errNotRenewed
 	}
+	if lost != nil {
+		return cli.Failed(fmt.Errorf("lost the lock %q and stopped the command, because %w", h.name,
+			lost))
+	}
+
 	if err := h.unlock(); err != nil {
 		return err
 	}
-	return result
+	if code != 0 {
+		return &cli.Exit{Code: code}
+	}
+	return cli.Failed(err)
 }
 
-// stop ends a job before the lock can expire. If the lock is gone already, the next holder may be
-// running, so the job gets no time to clean up.
-func (h *holder) stop(j *job.Job, ended <-chan struct{}) {
-	if grace := h.remaining() - h.killMargin(); grace > 0 && h.valid.Err() == nil {
-		j.Terminate()
+// supervise passes signals and renewals on to a job, until that has ended. The job keeps its
+// deadline itself, because this process may be suspended. If the lock is taken away, supervise
+// returns the reason.
+func (h *holder) supervise(j *job.Job, ended <-chan struct{}) error {
+	for {
 		select {
 		case <-ended:
+			return nil
+		case s := <-h.signals:
+			j.Signal(s)
+		case <-h.renewed:
+			j.Extend(h.deadline())
 		case <-h.valid.Done():
-		case <-time.After(grace):
+			// The next holder may be running, so the job gets no time to clean up.
+			j.Kill()
+			<-ended
+			return context.Cause(h.valid)
 		}
 	}
-	j.Kill()
-	<-ended
 }
 
 // holdUntilSignal prints the lock's key, and keeps the lock for a caller that does the work itself.
 func (h *holder) holdUntilSignal(show func(clientv3.GetResponse)) error {
-	ctx, interrupt := context.WithCancel(context.Background())
-	defer interrupt()
-
 	// The read must not delay the end, because the caller learns of a loss only from that.
 	go func() {
 		for again := true; again; again = sleep(h.valid, retryInterval) {
@@ -185,10 +182,27 @@ func (h *holder) holdUntilSignal(show func(clientv3.GetResponse)) error {
 		}
 	}()
 
-	if cause := h.await(ctx.Done(), func(os.Signal) { interrupt() }); cause != nil {
+	if cause := h.awaitSignal(); cause != nil {
 		return cli.Failed(fmt.Errorf("lost the lock %q, because %w", h.name, cause))
 	}
 	return h.unlock()
+}
+
+// awaitSignal returns nil after a signal, or the reason if the lock is lost or is about to expire.
+func (h *holder) awaitSignal() error {
+	for {
+		safeFor := time.Until(h.deadline().Terminate)
+		if safeFor <= 0 {
+			return errNotRenewed
+		}
+		select {
+		case <-h.signals:
+			return nil
+		case <-h.valid.Done():
+			return context.Cause(h.valid)
+		case <-time.After(safeFor):
+		}
+	}
 }
 
 // unlock releases the lock. It fails only if the lock turns out to have been lost, because the work
