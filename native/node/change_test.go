@@ -217,9 +217,14 @@ func TestLeadershipIsTransferred(t *testing.T) {
 	for range 4 {
 		leader := c.leader()
 		successor := leader%3 + 1
-		c.changeMembers(6-leader-successor, Change{Op: Lead, Node: successor})
-		c.eventually("the heir to lead", func() bool {
-			return c.nodes[successor].Status().Role == paxos.Leader
+		// On a busy machine, other nodes may win the elections, or soon depose the successor.
+		c.eventually("the successor to lead", func() bool {
+			_, err := c.nodes[6-leader-successor].Change(t.Context(),
+				Change{Op: Lead, Node: successor, Wait: timeout})
+			if err != nil {
+				require.ErrorContains(t, err, "won the election")
+			}
+			return err == nil && c.leader() == successor
 		})
 		do(t, c.nodes[leader], put("a", "1"))
 	}

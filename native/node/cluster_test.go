@@ -73,6 +73,11 @@ func newCluster(t testing.TB, size int, change func(*Config)) *cluster {
 		c.peers[paxos.NodeID(id)] = testenv.FreeAddress(t)
 	}
 	t.Cleanup(func() {
+		if t.Failed() {
+			for _, id := range slices.Sorted(maps.Keys(c.logs)) {
+				t.Logf("log of node %d:\n%s", id, c.logs[id])
+			}
+		}
 		for id := range c.nodes {
 			c.stop(id)
 		}
@@ -173,7 +178,7 @@ func (c *cluster) eventually(what string, is func() bool) {
 		time.Sleep(5 * time.Millisecond)
 	}
 	for id, n := range c.nodes {
-		c.t.Logf("node %d: %+v\n%s", id, n.Status(), c.logs[id])
+		c.t.Logf("node %d: %+v", id, n.Status())
 	}
 	c.t.Fatalf("waited in vain for %s", what)
 }

@@ -70,7 +70,8 @@ func (g *Group) runUntilLeaderChange(ctx context.Context, task func(context.Cont
 }
 
 // TransferLeadership makes a voter the leader, and returns when it leads. It may be called at any
-// node, and waits as [Group.Add] does.
+// node, and waits as [Group.Add] does. If other nodes win two elections in a row, it fails with
+// [ErrBusy], or tries again ten seconds later if ctx has a deadline that allows for that.
 func (g *Group) TransferLeadership(ctx context.Context, node int) error {
 	return g.changeMembership(ctx, member.Lead, node, "")
 }

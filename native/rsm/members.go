@@ -60,18 +60,23 @@ func (g *Group) changeMembership(ctx context.Context, op member.Op, node int,
 		return classifyError(err, ErrInvalid)
 	}
 	timeout := g.cfg.ScaleTimeout(reconfigAttemptTimeout)
-	return retryReconfig(ctx, timeout, func(wait time.Duration) error {
+	spacing := time.Duration(0)
+	if op == member.Lead {
+		spacing = timeout // a transfer that fails has cost two elections
+	}
+	return retryReconfig(ctx, timeout, spacing, func(wait time.Duration) error {
 		_, err := g.engine.Change(ctx, member.Change{Op: op, Node: id, Wait: wait}, witness)
 		return err
 	})
 }
 
 // retryReconfig calls attempt with the time that it may take. It repeats the call after a temporary
-// refusal, for as long as the deadline of ctx allows.
-func retryReconfig(ctx context.Context, wait time.Duration,
+// refusal, for as long as the deadline of ctx allows. The calls begin at least spacing apart.
+func retryReconfig(ctx context.Context, wait, spacing time.Duration,
 	attempt func(time.Duration) error) error {
 	deadline, patient := ctx.Deadline()
-	for ; ctx.Err() == nil; time.Sleep(reconfigRetryPause) {
+	for ctx.Err() == nil {
+		began := time.Now()
 		err := attempt(wait)
 		if err != nil && err == ctx.Err() {
 			return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
@@ -80,11 +85,17 @@ func retryReconfig(ctx context.Context, wait time.Duration,
 		if !ok || refusal.Temporary() == nil {
 			return classifyError(err, ErrRefused)
 		}
-		left := time.Until(deadline)
+
+		pause := max(spacing-time.Since(began), 0)
+		left := time.Until(deadline) - pause
 		if !patient || left < reconfigDeadlineMargin+reconfigRetryPause {
 			return classifiedError{err, refusal.Temporary()}
 		}
 		wait = min(wait, (left - reconfigDeadlineMargin).Truncate(reconfigRetryPause))
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause + reconfigRetryPause):
+		}
 	}
 	return ctx.Err()
 }

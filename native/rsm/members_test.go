@@ -74,7 +74,7 @@ func TestReturnedErrorsWrapTheExportedSentinelErrors(t *testing.T) {
 	t.Parallel()
 	c, ctx := newCluster(t, 2), t.Context()
 	briefly := func(node int, change member.Change) error {
-		return retryReconfig(ctx, 200*time.Millisecond, func(wait time.Duration) error {
+		return retryReconfig(ctx, 200*time.Millisecond, 0, func(wait time.Duration) error {
 			change.Wait = wait
 			_, err := c.groups[node].engine.Change(ctx, change, "")
 			return err
@@ -112,7 +112,7 @@ func TestMembershipChangeIsRetriedUntilTheCallersDeadline(t *testing.T) {
 		timeToFail := func(ctx context.Context) float64 {
 			start := time.Now()
 			require.ErrorIs(t,
-				retryReconfig(ctx, reconfigAttemptTimeout, func(wait time.Duration) error {
+				retryReconfig(ctx, reconfigAttemptTimeout, 0, func(wait time.Duration) error {
 					time.Sleep(wait)
 					return &request.ChangeError{
 						Why: "not done within 10s: node 4 is 9 slots behind"}
@@ -123,6 +123,26 @@ func TestMembershipChangeIsRetriedUntilTheCallersDeadline(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Hour)
 		defer cancel()
 		require.InDelta(t, 7199, timeToFail(ctx), 1)
+	})
+}
+
+func TestMissedTransferIsNotRepeatedInQuickSuccession(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		attemptsWithin := func(limit time.Duration) (attempts int) {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			err := retryReconfig(ctx, reconfigAttemptTimeout, reconfigAttemptTimeout,
+				func(time.Duration) error {
+					attempts++
+					return &request.ChangeError{Why: "node 3 did not become the leader"}
+				})
+			require.ErrorIs(t, err, ErrBusy)
+			return attempts
+		}
+		start := time.Now()
+		require.Equal(t, 1, attemptsWithin(5*time.Second))
+		require.Zero(t, time.Since(start))
+		require.Equal(t, 6, attemptsWithin(time.Minute))
 	})
 }
 

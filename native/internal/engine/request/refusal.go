@@ -20,7 +20,7 @@ func (e *ChangeError) Temporary() error {
 		}
 	}
 	for _, phrase := range [...]string{
-		"not done within", "did not become the leader within",
+		"not done within", "did not become the leader",
 		"too many changes are pending", "another change came first", "has not taken effect yet",
 	} {
 		if strings.Contains(e.Why, phrase) {
