@@ -446,7 +446,9 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 			strings.Contains(c.httpGet(3, "/healthz"), "was removed")
 	})
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
-	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again
+	out, _, _ = run(t, "status", "--endpoint", c.addrs[0].client)
+	require.Contains(t, out, "survives 1 more failure")
+	put(t, c.client(3), "k", "v")
 	for range 2 {
 		leader := c.leader()
 		successor := leader%clusterSize + 1

@@ -19,6 +19,9 @@ type Links struct {
 	Unreached paxos.NodeSet `json:"unreached"`
 	// Unresolved holds the peers whose names it has failed to look up. Peers do not relay it.
 	Unresolved paxos.NodeSet `json:"unresolved,omitempty"`
+	// Outdated holds the voters whose connections date from before they got their vote, and so are
+	// about to be replaced. Peers do not relay it.
+	Outdated paxos.NodeSet `json:"outdated,omitempty"`
 	// Fresh is true if the node has only just started or resumed, so its peers may still miss it.
 	Fresh bool `json:"fresh,omitempty"`
 }

@@ -51,6 +51,33 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 		strings.Join(reasons, ", and "))
 }
 
+// CheckNewVoter returns nil if the change that gave a node its vote no longer lowers the number of
+// failures that the cluster survives. Otherwise it says what is still in doubt. It disregards faults
+// of the other nodes, and that the observer cannot reach a node.
+func (c *Cluster) CheckNewVoter(id paxos.NodeID) error {
+	if err := c.checkSettled(); err != nil {
+		return err
+	}
+	voter := c.member(id)
+	hidden := voter.Error != "" && c.Running().Has(id)
+	if doubt := c.doubtAbout(voter); doubt != "" && !hidden {
+		return fmt.Errorf("node %d %s", id, doubt)
+	}
+
+	for i := range c.Members {
+		m := &c.Members[i]
+		switch {
+		case m == voter || !m.Voter:
+		case m.Answered && m.Doubt != "":
+			return fmt.Errorf("node %d %s", m.Node, m.Doubt)
+		case c.doubtAbout(m) != "":
+		case m.report().Links.Outdated.Has(id) || !m.reaches(voter) || (!hidden && !voter.reaches(m)):
+			return fmt.Errorf("nodes %d and %d are not connected", m.Node, id)
+		}
+	}
+	return nil
+}
+
 // checkSettled returns an error unless the newest configuration is known to be the only one that
 // matters. Until a change has taken effect, the cluster also needs a quorum of the old voters.
 func (c *Cluster) checkSettled() error {
@@ -82,19 +109,20 @@ func (c *Cluster) survives() int {
 
 // hasQuorum reports whether one of the nodes could lead, with working links to enough of the rest.
 func (c *Cluster) hasQuorum(nodes paxos.NodeSet) bool {
-	reaches := func(from, to *Member) bool {
-		l := from.report().Links
-		return from.Witness || (l.Heard & l.Connected).Has(to.Node) // a witness only replies
-	}
 	for i := range c.Members {
 		leader := &c.Members[i]
 		if nodes.Has(leader.Node) && !leader.Witness && (nodes&c.nodes(func(m *Member) bool {
-			return m == leader || (reaches(leader, m) && reaches(m, leader))
+			return m == leader || (leader.reaches(m) && m.reaches(leader))
 		})).Len() >= c.Quorum {
 			return true
 		}
 	}
 	return false
+}
+
+func (m *Member) reaches(to *Member) bool {
+	l := m.report().Links
+	return m.Witness || (l.Heard & l.Connected).Has(to.Node) // a witness only replies
 }
 
 func (c *Cluster) dependable() paxos.NodeSet {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -64,6 +65,11 @@ func (r *Reporter) within(at paxos.Time, limit time.Duration) bool {
 	return at != 0 && time.Duration(r.loopTurn.Now-at) < r.cfg.ScaleTimeout(limit)
 }
 
+// isOutdated reports whether p is a connection to a voter whose handshake does not claim the vote.
+func isOutdated(p *wire.PeerStatus, m *peer.Member) bool {
+	return p.Up && p.Hello.Disk == m.Disk && paxos.Life(p.Hello.Life) < m.Life
+}
+
 // surveyLinks returns the state of this node's links.
 func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l health.Links) {
 	k := &r.links
@@ -81,6 +87,9 @@ func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l 
 			l.Connected = l.Connected.With(id)
 		} else if strings.Contains(all[i].Why, failedLookupText) {
 			l.Unresolved = l.Unresolved.With(id)
+		}
+		if slices.ContainsFunc(members, func(m peer.Member) bool { return isOutdated(&all[i], &m) }) {
+			l.Outdated = l.Outdated.With(id)
 		}
 	}
 

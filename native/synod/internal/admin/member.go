@@ -20,6 +20,7 @@ import (
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
+	"github.com/synodlab/synod/native/synod/internal/status"
 )
 
 // memberFlags are the flags of `synod member`.
@@ -53,10 +54,10 @@ A cluster of two nodes can use a witness as its third voter: see 'add --witness'
 a Durable Object or a 'synod witness' process, and is used only while one node is unreachable.
 
 Each change creates a new configuration with the next era number. With --era, the change is
-rejected if another change was made first. The new configuration is in effect when the command
-returns. In the output of 'list', "from slot" is the position in the log at which the configuration
-took effect (no-ops fill the log up to there), and the column "life" counts the disks that a node
-has had.
+rejected if another change was made first. When the command returns, the new configuration is in
+effect, and 'synod status' counts on a new voter, or the command says why not. In the output of
+'list', "from slot" is the position in the log at which the configuration took effect (no-ops fill
+the log up to there), and the column "life" counts the disks that a node has had.
 
 You can send the request to any node, which forwards it to the leader.
 
@@ -225,8 +226,12 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	if err != nil {
 		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, remote.ErrorWithHint(err)))
 	}
-	if r.Op == "add" || r.Op == "replace" || r.Op == "promote" {
-		answer = f.awaitReconnection(ctx, answer, r.Node)
+	if slices.Contains([]string{"add", "add witness", "promote", "replace"}, r.Op) {
+		var doubt error
+		answer, doubt = status.AwaitNewVoter(ctx, &f.connection, f.endpoint, answer, r.Node)
+		if doubt != nil {
+			fmt.Fprintf(log, "the change was made, but %v; check `synod status`\n", doubt)
+		}
 	}
 
 	if f.json {

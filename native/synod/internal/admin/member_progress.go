@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -86,23 +85,4 @@ func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
 		cancel()
 		work.Wait()
 	}
-}
-
-// awaitReconnection returns a later list of the same members, in which a new voter is up. Such a
-// node repeats its handshakes, so it seems to be down for a moment.
-func (f *memberFlags) awaitReconnection(ctx context.Context, list *adminapi.MemberAnswer,
-	voter uint8) *adminapi.MemberAnswer {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	isDown := func(m adminapi.MemberLine) bool { return m.Node == voter && !m.Up }
-	for slices.ContainsFunc(list.Members, isDown) {
-		time.Sleep(100 * time.Millisecond)
-		next, err := remote.SendMemberRequest(ctx, &f.connection, f.endpoint,
-			&adminapi.MemberRequest{Op: "list"})
-		if err != nil || next.Era != list.Era {
-			break
-		}
-		list = next
-	}
-	return list
 }

@@ -15,6 +15,13 @@ type survey struct {
 	local localFiles
 }
 
+func listEndpoints(connection *remote.Flags) (endpoints []remote.EndpointResult) {
+	for _, address := range connection.Endpoints.List {
+		endpoints = append(endpoints, remote.EndpointResult{Address: address})
+	}
+	return endpoints
+}
+
 // surveyCluster queries the node at one endpoint, and then all other members and endpoints.
 func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 	first, err := f.connection.ChooseEndpoint(ctx)
@@ -22,10 +29,7 @@ func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 		return nil, err
 	}
 
-	var endpoints []remote.EndpointResult
-	for _, address := range f.connection.Endpoints.List {
-		endpoints = append(endpoints, remote.EndpointResult{Address: address})
-	}
+	endpoints := listEndpoints(&f.connection)
 	ask := func(limit time.Duration, failed map[uint8]error) (*survey, error) {
 		answers, err := f.connection.AskMembers(ctx, first, limit, failed, endpoints)
 		if err != nil {
