@@ -39,8 +39,8 @@ func (ps *Peers) encodeLocations(self uint8) string {
 }
 
 // takeLocations moves the IP addresses from an admitted peer's Hello to ps.locations. remote is the
-// other end of the connection.
-func (ps *Peers) takeLocations(h *Hello, remote string, inbound bool) {
+// other end of the connection. It reports whether the peer calls from a new IP address.
+func (ps *Peers) takeLocations(h *Hello, remote string, inbound bool) (moved bool) {
 	end, _ := netip.ParseAddrPort(remote) // it stays invalid if the listener does not use IP
 	own := end.Addr().Unmap()
 	ps.mu.Lock()
@@ -57,8 +57,11 @@ func (ps *Peers) takeLocations(h *Hello, remote string, inbound bool) {
 	}
 	h.locations = ""
 	if inbound {
+		previous := ps.locations[h.Node].direct
 		ps.locations[h.Node] = location{direct: own}
+		moved = previous.IsValid() && previous != own
 	}
+	return moved
 }
 
 // knownIPs returns the distinct IP addresses at which a node was last seen.

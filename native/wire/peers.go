@@ -221,11 +221,15 @@ func (ps *Peers) Connect(node uint8, url string) error {
 // Offer is like Connect, except that for a node that is already being dialed, it adds url as
 // another candidate address. The addresses are tried in turn whenever the connection is down.
 func (ps *Peers) Offer(node uint8, url string) error {
-	if p := ps.byNodeID[node].Load(); p != nil {
-		p.addAddress(url)
-		return nil
+	p := ps.byNodeID[node].Load()
+	if p == nil {
+		return ps.Connect(node, url)
 	}
-	return ps.Connect(node, url)
+	// Without a sign that the node is running, the earlier addresses keep their precedence.
+	if p.addAddress(url) && ps.hasConnection(node) {
+		p.onMoved(route{url: url})
+	}
+	return nil
 }
 
 // Disconnect stops dialing a node, and drops the messages queued for it.

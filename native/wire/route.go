@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/synodlab/synod/native/internal/lookup"
@@ -59,10 +60,21 @@ func hasHostName(address string) bool {
 // A connectFunc makes one attempt to open a TCP connection.
 type connectFunc func(route, context.Context) (net.Conn, error)
 
+// extraRoutes are the routes to try while a dial hangs.
+type extraRoutes struct {
+	list  func() []route
+	found <-chan route // delivers a route of the list to which the node has moved; may be nil
+}
+
+// onlyRoute returns the extra routes of a dial that has no alternative to r.
+func onlyRoute(r route) extraRoutes {
+	return extraRoutes{list: func() []route { return []route{r} }}
+}
+
 // connectAny connects over the route first. The kernel repeats a lost request ever more rarely, and
 // the node may have moved, so while that attempt hangs, connectAny keeps making new ones over the
-// routes that extra returns. It returns the earliest connection, or the error of the first attempt.
-func connectAny(ctx context.Context, first route, extra func() []route,
+// extra routes. It returns the earliest connection, or the error of the first attempt.
+func connectAny(ctx context.Context, first route, extra extraRoutes,
 	connectFirst, connectExtra connectFunc) (net.Conn, route, error) {
 	type result struct {
 		conn  net.Conn
@@ -91,14 +103,23 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 		report(result{c, first, err})
 	}()
 
+	again := time.NewTicker(extraDialInterval)
+	defer again.Stop()
 	for {
+		var due []route
 		select {
 		case r := <-results:
 			return r.conn, r.route, r.err
-		case <-time.After(extraDialInterval):
+		case <-again.C:
+			due = extra.list()
+		case r := <-extra.found:
+			// The route may have been dialed or dropped since it was found.
+			if r != first && slices.Contains(extra.list(), r) {
+				due = []route{r}
+			}
 		}
 
-		for _, r := range extra() {
+		for _, r := range due {
 			go func() {
 				ctx, cancel := context.WithTimeout(ctx, extraDialTimeout)
 				defer cancel()
@@ -135,7 +156,7 @@ func (rd routeDialer) connectExtra(r route, ctx context.Context) (net.Conn, erro
 
 // dial opens a long-lived WebSocket connection as described at connectAny, and watches its
 // socket. It also returns the route that the connection or the error belongs to.
-func (rd routeDialer) dial(ctx context.Context, first route, extra func() []route, opt DialOptions,
+func (rd routeDialer) dial(ctx context.Context, first route, extra extraRoutes, opt DialOptions,
 	protocols []string) (*Conn, route, error) {
 	tcp, chosen, err := connectAny(ctx, first, extra, rd.connectFirst, rd.connectExtra)
 	if err != nil {

@@ -32,7 +32,7 @@ func TestHangingDialNoticesTheEndOfACut(t *testing.T) {
 				return nil, ctx.Err()
 			}
 			_, chosen, err := connectAny(t.Context(), first,
-				func() []route { return []route{stale, moved} }, connect, connect)
+				extraRoutes{list: func() []route { return []route{stale, moved} }}, connect, connect)
 			require.NoError(t, err)
 			require.Equal(t, moved, chosen)
 			require.Less(t, time.Since(end), extraDialInterval)
@@ -49,8 +49,7 @@ func TestDialWaitsForADistantPeer(t *testing.T) {
 			}
 			return nil, ctx.Err()
 		}
-		_, _, err := connectAny(t.Context(), route{}, func() []route { return []route{{}} },
-			connect, connect)
+		_, _, err := connectAny(t.Context(), route{}, onlyRoute(route{}), connect, connect)
 		require.NoError(t, err)
 	})
 }

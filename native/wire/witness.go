@@ -208,7 +208,7 @@ func (w *Witness) connect(ctx context.Context) (c *Conn, disk [16]byte, err erro
 	timeout := cmp.Or(w.cfg.Timeout, DefaultTimeout)
 	rd := routeDialer{names: &w.names, lookupWait: lookup.Timeout, timeout: timeout}
 	only := route{url: w.cfg.URL}
-	c, _, err = rd.dial(ctx, only, func() []route { return []route{only} },
+	c, _, err = rd.dial(ctx, only, onlyRoute(only),
 		DialOptions{ReadLimit: DefaultMaxMessageBytes, Bearer: secret, TLS: w.cfg.TLS}, nil)
 	if err != nil {
 		return nil, disk, err
