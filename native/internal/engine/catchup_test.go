@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/wire"
 )
 
 func (f *fixture) newCatchUpBuffer() *catchUpBuffer {
@@ -76,14 +77,21 @@ func TestCatchUpBufferRetriesDeliveryOnlyAfterProgressOrADuplicate(t *testing.T)
 	require.EqualValues(t, 96, f.Replica.Prefix())
 }
 
-func TestCatchUpFetchesOnlyFromTheFirstConnectedPeer(t *testing.T) {
+func TestCatchUpFetchesOnlyFromTheFirstPeerThatCanAnswer(t *testing.T) {
 	f := newFixture(t)
 	b := f.newCatchUpBuffer()
 	f.network.peers[2].Up = false
-	_, ok := b.makeStartupFetchRequest(2)
+	frameFrom := func(id paxos.NodeID) *inputBatch {
+		return &inputBatch{frames: []receivedFrame{{from: id}}}
+	}
+
+	_, ok := b.makeStartupFetchRequest(
+		&inputBatch{handshakes: []wire.Hello{{Node: 2}, {Node: 3}, {Node: 4}}})
 	require.False(t, ok)
-	m, ok := b.makeStartupFetchRequest(3)
+	_, ok = b.makeStartupFetchRequest(frameFrom(2))
+	require.False(t, ok)
+	m, ok := b.makeStartupFetchRequest(frameFrom(3))
 	require.True(t, ok && m.Kind == paxos.Fetch && m.To == 3)
-	_, ok = b.makeStartupFetchRequest(4)
+	_, ok = b.makeStartupFetchRequest(frameFrom(4))
 	require.False(t, ok)
 }

@@ -84,6 +84,7 @@ type eventLoop struct {
 	configNumber         paxos.Era    // the newest configuration seen; paxos calls it an era
 	spareBatch           *inputBatch  // an empty batch for the inbox to fill next
 	entryBuf             []paxos.Entry
+	greeter              greeter
 
 	shutdownState
 }
@@ -156,6 +157,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.proposals.OnReconnect(paxos.NodeID(b.handshakes[i].Node))
 		l.reads.OnReconnect(paxos.NodeID(b.handshakes[i].Node))
 		l.roster.OnHello(&b.handshakes[i])
+		l.greeter.noteHandshake(&b.handshakes[i])
 		l.rivals.OnHello(paxos.NodeID(b.handshakes[i].Node))
 		l.hashChecker.Results.OnHello(paxos.NodeID(b.handshakes[i].Node),
 			b.handshakes[i].Incarnation)
@@ -170,10 +172,10 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		if err := l.openNewReplica(l.bootstrap.OnHello(&b.handshakes[i])); err != nil {
 			return err
 		}
-		if l.bootstrap.Announced() {
-			if m, ok := l.catchUp.makeStartupFetchRequest(paxos.NodeID(b.handshakes[i].Node)); ok {
-				l.send(&m)
-			}
+	}
+	if l.salvage == nil && l.bootstrap.Announced() {
+		if m, ok := l.catchUp.makeStartupFetchRequest(b); ok {
+			l.send(&m)
 		}
 	}
 
@@ -196,6 +198,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 
 	if l.replica.IsOpen() {
 		l.driveReplica(now)
+		l.greetNewPeers()
 		if l.rivals.Work(l.readiness.CaughtUp()) {
 			l.reportStatusAt = 0
 		}

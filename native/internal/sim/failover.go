@@ -16,6 +16,12 @@ func failoverRegressionScripts() []Regression {
 		{Name: "leader-of-five-crashes", nodeCount: 5, script: crashIdleAndBusyLeader},
 		{Name: "follower-reconnects", nodeCount: 3, script: reconnectUnderLoad},
 		{Name: "link-refuses", nodeCount: 3, script: refuseLinkToLeader},
+		{
+			Name:       "follower-returns",
+			nodeCount:  3,
+			script:     restartFollower,
+			adjustPlan: func(p *Plan) { p.Election = 5 * time.Second },
+		},
 	}
 }
 
@@ -65,6 +71,42 @@ func crashLeaderWithoutDuel(s *scriptRunner, leader *Process) {
 	s.crash(leader, foreverDuration)
 	s.sleep(s.Plan.Election)
 	s.require(followerCampaigns() == before+1, "failover", "the followers duel")
+}
+
+// restartFollower restarts a follower at several times between two heartbeats. It must catch up as
+// soon as the leader has connected to it.
+func restartFollower(s *scriptRunner) {
+	heartbeat := s.Plan.Election / 10
+	m := s.machines[3]
+	caughtUp := func() bool { return s.runningProcess(3) != nil && m.process.Engine.CaughtUp() }
+
+	for range 6 {
+		s.crash(m.process, foreverDuration)
+		s.writeValues(1, 2, smallValueBytes)
+		s.sleep(s.Between(0, heartbeat))
+		s.startMachines(m)
+		s.require(s.runUntil(scriptStepTimeout, func() bool {
+			session := s.runningProcess(1).network.peers[3].session
+			return session != nil && session.listener == m.process.network
+		}), "setup", "the leader does not connect")
+		s.require(s.runUntil(heartbeat/5, caughtUp), "recovery",
+			"a restarted node waits for the next heartbeat")
+	}
+
+	// From now on, node 3 gets only heartbeats, which name the leader but confirm no read.
+	s.crash(m.process, foreverDuration)
+	s.startMachines(m)
+	s.require(s.runUntil(scriptStepTimeout, func() bool { return m.process.network != nil }), "setup",
+		"the node does not start")
+	receive := m.process.network.cfg.Receive
+	m.process.network.cfg.Receive = func(from uint8, life uint16, data []byte) {
+		if _, ok := decodeHeartbeat(data); ok {
+			receive(from, life, data)
+		}
+	}
+	s.require(!s.runUntil(s.Plan.Election, caughtUp), "recovery", "heartbeats count as catching up")
+	s.require(m.process.Engine.Status().Leader == 1, "setup", "the node knows no leader")
+	m.process.network.cfg.Receive = receive
 }
 
 // reconnectUnderLoad makes a follower repeat its handshakes, as it does when the feature level
