@@ -22,7 +22,11 @@ type impact struct {
 	goalCompares bool // whether goalMet needs etcd's tally
 }
 
-const modestInterval = 25 * time.Millisecond
+const (
+	modestInterval = 25 * time.Millisecond
+	// maxSilentPause is the goal for the median pause after a leader has failed silently.
+	maxSilentPause = 250 * time.Millisecond
+)
 
 var (
 	// lightLoad is for the rows that do not report their impact.
@@ -42,17 +46,25 @@ var (
 		rounds:   1,
 		interval: modestInterval,
 		goal:     "after 5 s, no failed request, no silent watch and no lost lock",
+		goalMet:  func(synod, _ *tally) bool { return synod.clientsHaveMoved() },
+	}
+	cutLeaderImpact = impact{
+		rounds:   3,
+		interval: modestInterval,
+		alone:    true,
+		goal:     "a pause of at most 250 ms, no failed request at another node or after 5 s, no silent watch and no lost lock",
 		goalMet: func(synod, _ *tally) bool {
-			return synod.failedLate == 0 && synod.silentWatches == 0 && synod.lostLocks == 0
+			return synod.replacedLeaderQuickly() && synod.clientsHaveMoved()
 		},
 	}
 	freezeImpact = impact{
 		rounds:       5,
 		interval:     modestInterval,
+		alone:        true,
 		goalCompares: true,
-		goal:         "no worse than etcd in the pause, failed requests, silent watches and lost locks",
+		goal:         "a pause of at most 250 ms, no failed request at another node, and no more failed requests, silent watches and lost locks than etcd",
 		goalMet: func(synod, etcd *tally) bool {
-			return synod.medianPause() <= etcd.medianPause() && synod.failed <= etcd.failed &&
+			return synod.replacedLeaderQuickly() && synod.failed <= etcd.failed &&
 				synod.silentWatches <= etcd.silentWatches && synod.lostLocks <= etcd.lostLocks
 		},
 	}
@@ -119,6 +131,14 @@ type tally struct {
 }
 
 func (t *tally) medianPause() time.Duration { return testenv.Median(t.pauses) }
+
+func (t *tally) replacedLeaderQuickly() bool {
+	return t.medianPause() <= maxSilentPause && t.failedElsewhere == 0
+}
+
+func (t *tally) clientsHaveMoved() bool {
+	return t.failedLate == 0 && t.silentWatches == 0 && t.lostLocks == 0
+}
 
 // medianWait returns the median of some times that were cut short after patience, in seconds.
 func medianWait(name string, times []time.Duration) metric {

@@ -55,8 +55,10 @@
 //	kill          SIGKILL for the leader. The goal is a tenth of etcd's pause, and that only
 //	              requests at the dead node fail.
 //	cut-follower  The node is cut off from its peers. After 5 s, no new request should fail and
-//	cut-leader    no watch should be silent. No lock should be lost.
-//	freeze        SIGSTOP for the leader. Synod should be no worse than etcd.
+//	cut-leader    no watch should be silent. No lock should be lost. If the node is the leader,
+//	              the median pause should be at most 250 ms, and only its own requests fail.
+//	freeze        SIGSTOP for the leader. The goal for the pause and the other nodes is the same,
+//	              and otherwise Synod should be no worse than etcd.
 //	empty         A follower restarts with an empty disk. It should vote again without a command,
 //	              and no request at another node should fail.
 //	restart-*     The nodes restart in turn, a second apart, or one returns before the others.
@@ -89,7 +91,8 @@
 // The rows slow-* compare the requests of the last 5 s before the fault with those that start 15
 // to 25 s after it began. A failed request counts as 5 s.
 //
-// These rows and kill run alone. The others above then run side by side, and then the rest.
+// These rows, kill, cut-leader and freeze run alone. The others above then run side by side, and
+// then the rest.
 // With -other, some nodes run another release of Synod, which leads in every second round.
 //
 // # Slow links

@@ -150,7 +150,7 @@ var faults = []fault{
 		begin:  (*round).isolate,
 		hits:   theLeader,
 		length: 60 * sec,
-		impact: &cutImpact,
+		impact: &cutLeaderImpact,
 		shows:  nodeCutOff,
 	},
 	{
