@@ -148,6 +148,14 @@ func (w *Watchdog) LongestTimeout() Time {
 // SilentSince returns when the leader that is being watched was last heard.
 func (w *Watchdog) SilentSince() Time { return w.heardAt }
 
+// AppendState appends a canonical encoding of the watchdog, like [Replica.AppendState].
+func (w *Watchdog) AppendState(dst []byte) []byte {
+	dst = appendBool(append(dst, byte(w.leader), byte(w.doubted)), w.corroborated)
+	return appendUint64s(dst, uint64(w.heardAt), uint64(w.waitingSince), uint64(w.ownPauses),
+		uint64(w.leaderless), uint64(w.doubtedFrom), uint64(w.worstDelay),
+		uint64(w.earlierWorstDelay), uint64(w.forgetAt))
+}
+
 // follow begins to watch a leader, unless it is being watched already.
 func (w *Watchdog) follow(now Time, leader NodeID) {
 	if leader != w.leader {

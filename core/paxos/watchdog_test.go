@@ -1,7 +1,9 @@
 package paxos
 
 import (
+	"reflect"
 	"testing"
+	"unsafe"
 
 	"github.com/stretchr/testify/require"
 )
@@ -253,5 +255,19 @@ func TestRecordingWithDoubtsReplaysFromAnyStartingPoint(t *testing.T) {
 		})
 		require.Equal(t, w.leader().r.Ballot(), p.Replica().Ballot())
 		require.NotEqual(t, old.id, p.Replica().Ballot().Node())
+	}
+}
+
+func TestCanonicalEncodingCoversEveryWatchdogField(t *testing.T) {
+	var w Watchdog
+	v := reflect.ValueOf(&w).Elem()
+	for i := range v.NumField() {
+		field := v.Type().Field(i)
+		if field.Name == "replica" {
+			continue
+		}
+		before := w.AppendState(nil)
+		mutateScalar(reflect.NewAt(field.Type, unsafe.Pointer(v.Field(i).UnsafeAddr())).Elem())
+		require.NotEqual(t, before, w.AppendState(nil), field.Name)
 	}
 }
