@@ -105,7 +105,7 @@ func (f *recordFilter) keepRelevantLostHeartbeats(words *noteIDsByKind) {
 			f.missedByLink[way] = u
 		case f.isHeartbeat(r) && r.Kind == trace.Deliver:
 			delete(f.missedByLink, way)
-		case r.Kind == trace.Note && words.kindOf(r.Note) == peerSuspectedNote:
+		case r.Kind == trace.Note && eventMarkKindByNoteKind[words.kindOf(r.Note)] == Suspects:
 			f.keepFirstLostHeartbeat(networkLink{r.To, r.Node})
 		case r.Kind == trace.Timer && !f.omittedByRecord[i]:
 			for n := range f.log.Nodes {

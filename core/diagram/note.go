@@ -17,6 +17,7 @@ const (
 	requestRefusedNote
 	peerSuspectedNote
 	peerTrustedNote
+	leaderDoubtedNote
 	nodeWaitingNote
 	waitEndedNote
 	txnCommittedNote
@@ -37,9 +38,9 @@ const (
 
 var textByNoteKind = [numNoteKinds]string{
 	"", trace.Proposes, trace.Resends, trace.Round, trace.Refuses,
-	trace.Suspects, trace.Trusts, trace.Waits, trace.Settled, trace.Commits, trace.Aborts,
-	trace.Alarm, trace.Pauses, trace.Resumes, trace.Wiped, trace.Cuts, trace.Mends, trace.Holds,
-	trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet,
+	trace.Suspects, trace.Trusts, trace.Doubts, trace.Waits, trace.Settled, trace.Commits,
+	trace.Aborts, trace.Alarm, trace.Pauses, trace.Resumes, trace.Wiped, trace.Cuts, trace.Mends,
+	trace.Holds, trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet,
 }
 
 // noteIDsByKind maps each standard annotation, such as "suspects", to its ID in one trace.
@@ -74,6 +75,7 @@ var eventMarkKindByNoteKind = [numNoteKinds]MarkKind{
 	requestRefusedNote:  Refuses,
 	peerSuspectedNote:   Suspects,
 	peerTrustedNote:     Trusts,
+	leaderDoubtedNote:   Suspects,
 	nodeWaitingNote:     Waits,
 	txnCommittedNote:    Commits,
 	txnAbortedNote:      Aborts,

@@ -135,6 +135,7 @@ type multiPaxosCluster struct {
 	startsDespiteDamage                bool
 	hidesLostVotes                     bool
 	repairsDisk                        bool
+	watchesLeader                      bool
 	witnessCapacityBytes               int        // how many bytes of votes a witness keeps
 	maxBatchDelay                      sim.Micros // how long a server may collect messages
 	// padded entry data of each command that is declared larger than its text
@@ -173,6 +174,9 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 		return nil, err
 	}
 	if err := e.parseDriverOptions(p, o); err != nil {
+		return nil, err
+	}
+	if err := e.parseWatchdogOption(o); err != nil {
 		return nil, err
 	}
 
@@ -259,8 +263,9 @@ type multiPaxosServer struct {
 	walRecords          []walRecordLocation          // log records on disk, oldest first
 	unsyncedRecords     []walRecordLocation          // records that are not durable yet
 	snapshot            storedSnapshot
-	damagedLog          *damagedLog // not nil while the server fetches lost entries
-	repair              *diskRepair // nil unless damaged records are waiting to be replaced
+	damagedLog          *damagedLog  // not nil while the server fetches lost entries
+	repair              *diskRepair  // nil unless damaged records are waiting to be replaced
+	leaderWatch         *leaderWatch // nil without the option watchdog
 
 	unansweredCommands []sim.Value // client requests that this server has not executed
 	unproposedCommands []sim.Value // the client commands that are not yet proposed
@@ -288,6 +293,9 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		return m.stepBeforeStart(in, now, out)
 	}
 
+	if m.leaderWatch != nil {
+		m.leaderWatch.noteInput(in, now)
+	}
 	m.tickIfAsked(tickBeforeInput, now)
 	switch in.Kind {
 	case sim.Deliver:
@@ -335,6 +343,10 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		// The replica trusts a node again as soon as it hears from it.
 		for i := 0; in.Kind == sim.Suspect && i < len(in.Peers); i++ {
 			m.replica.Suspect(now, paxos.NodeID(in.Peers[i]))
+		}
+	case sim.Doubt:
+		if refusal := m.doubtOnRequest(in.Peers, now, out); refusal != "" {
+			return refusal
 		}
 	default:
 		return "servers in this protocol only replicate commands from clients"

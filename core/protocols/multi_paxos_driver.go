@@ -85,6 +85,7 @@ func (m *multiPaxosServer) replayRecord(rec *paxos.Record, out *sim.Out) {
 // startReplica starts the replica after its log has been replayed.
 func (m *multiPaxosServer) startReplica(config *paxos.Config, now paxos.Time) {
 	m.replica.Start(now)
+	m.startWatchdog()
 	if m.pairedServers.Has(config.Node) {
 		m.replica.ShareVotes(m.pairedServers)
 	}
@@ -161,6 +162,9 @@ func (m *multiPaxosServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) 
 				m.invariantChecker.Believe(m.diskIDs[msg.From], &msg)
 			}
 			m.invariantChecker.Received(m.diskIDs[msg.From], &msg)
+			if m.leaderWatch != nil && msg.Kind == paxos.Beat {
+				m.leaderWatch.watchdog.Heartbeat(&msg)
+			}
 			m.stepReplicaWithRetry(now, &msg, out)
 		}
 	}
@@ -271,6 +275,9 @@ func (m *multiPaxosServer) proposeQueuedCommands(out *sim.Out) {
 func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
 	m.tickIfAsked(tickBeforeDrain, now)
 	for {
+		if m.leaderWatch != nil {
+			m.watchLeader(now, out)
+		}
 		m.proposeQueuedCommands(out)
 		m.retryMemberChange(now, out)
 		m.fetchAndCheckReplicaOutput()
@@ -447,11 +454,18 @@ func (m *multiPaxosServer) setTimers(now paxos.Time, out *sim.Out) {
 		timer, other = other, timer
 	}
 	out.Stop(other)
-	if m.output.WakeAt == paxos.Never {
+
+	wakeAt := max(m.output.WakeAt, now)
+	if w := m.leaderWatch; w != nil {
+		wakeAt = min(wakeAt, w.nextCheckAt)
+		w.timerDueAt = wakeAt
+	}
+	if wakeAt == paxos.Never {
 		out.Stop(timer)
 		return
 	}
-	after := sim.Micros((max(m.output.WakeAt-now, 0) + 999) / 1000)
+
+	after := sim.Micros((wakeAt - now + 999) / 1000)
 	wait := sim.Range{Lo: after, Hi: after}
 	if len(m.unansweredCommands) == 0 && m.replica.Leader() != paxos.NoNode &&
 		m.pendingMemberChange.kind == 0 {
@@ -520,6 +534,9 @@ func (m *multiPaxosServer) AppendState(dst []byte) []byte {
 	dst = append(dst, m.snapshot.bytes...)
 	if m.outputDrainScheduled {
 		dst = append(dst, '+')
+	}
+	if m.leaderWatch != nil {
+		dst = m.leaderWatch.encodeState(dst, m.runConfig.Log)
 	}
 	dst = m.encodePendingReads(m.commandExecutor.encodeState(dst))
 	for _, v := range m.unansweredCommands {

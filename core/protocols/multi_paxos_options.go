@@ -70,6 +70,11 @@ var multiPaxosOptions = []Option{
 		Doc:    "the leader's heartbeat interval; a quarter of the shortest timeout by default",
 	},
 	{
+		Name:   "watchdog",
+		Values: []string{"off", "on"},
+		Doc:    "whether a follower gives up on a silent leader while a request waits, as a real node does; that takes at least 160 ms and one and a half heartbeat intervals, so the timeout must be longer",
+	},
+	{
 		Name:   "capacity",
 		Values: []string{"N"},
 		Doc:    "how many commands of the maximum size fit in the window: 2 to 16; 16 by default",

@@ -56,6 +56,9 @@ func (m *multiPaxosServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time
 		panic("protocols: a follower reports itself as the leader")
 	case refusal == paxos.NotLeader && asker == m.self:
 		m.forwardToLeader(v, sim.Node(leader), out)
+		if w := m.leaderWatch; w != nil {
+			w.forwardedReads = append(w.forwardedReads, forwardedRead{v, now})
+		}
 	}
 }
 
@@ -83,6 +86,9 @@ func (m *multiPaxosServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.T
 
 // onReadIndex handles the leader's read index for a read that this server forwarded.
 func (m *multiPaxosServer) onReadIndex(s *sim.Message) {
+	if m.leaderWatch != nil {
+		m.leaderWatch.noteReadIndex(s.V)
+	}
 	if m.isRead(s.V) && s.Seq >= 0 {
 		m.pendingReads = append(m.pendingReads,
 			pendingRead{

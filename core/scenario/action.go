@@ -52,6 +52,8 @@ func (r *Run) performAction(s *Step) {
 		kind := sim.Suspect
 		if a.Trusts {
 			kind = sim.Trust
+		} else if a.OfSilence {
+			kind = sim.Doubt
 		}
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.deliverInputToNode(n, sim.Input{Kind: kind, Peers: r.nodesByName(a.Others)})

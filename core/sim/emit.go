@@ -110,6 +110,14 @@ func (o *Out) Refuse(owner Node, n, higher int64) {
 	o.emitTraceRecord(r)
 }
 
+// Doubt records that this node gives up on its leader, which has fallen silent.
+func (o *Out) Doubt(leader Node) {
+	r := trace.New(trace.Note, NoNode)
+	r.Note = o.internedNames.Of(trace.Doubts)
+	r.To = leader
+	o.emitTraceRecord(r)
+}
+
 // Configure records a new configuration, which applies from the given slot on or in view number n.
 // members is a space-separated list of node names.
 func (o *Out) Configure(slot, n int64, members Value) {

@@ -175,6 +175,7 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 	w.stepInput = in
 	w.stepInput.Now = nd.clock.localTime(w.Now)
 	w.stepInput.Conveyed = w.hasInjectedMessages
+	w.stepInput.Queued = len(nd.inbox) > 0
 	refusal = nd.process.Step(&w.stepInput, &w.stepOutput)
 	if refusal != "" {
 		return refusal

@@ -118,6 +118,7 @@ const (
 	Leave                     // reconfigure: this node leaves
 	Members                   // reconfigure: Input.Peers are the members
 	Transfer                  // hand the leadership over to Input.Peers[0]
+	Doubt                     // give up on a silent leader, if it is among Input.Peers
 )
 
 // Input is one event at one node.
@@ -135,6 +136,8 @@ type Input struct {
 	// World.Convey). The senders of those messages ran elsewhere, so a process must not draw
 	// conclusions about them from the state of this simulation's other nodes.
 	Conveyed bool
+	// Queued is true if the input has waited for the end of a pause. Others may follow at once.
+	Queued bool
 }
 
 // LSN is the position of a write among all writes of one node, starting at 1. It is never reused.

@@ -9,6 +9,7 @@ const (
 	Refuses  = "refuses"  // acceptor Node refuses Ballot from To, having promised VBallot
 	Suspects = "suspects" // the detector of Node suspects To
 	Trusts   = "trusts"   // the detector of Node trusts To again
+	Doubts   = "doubts"   // Node gives up on its leader To, which has fallen silent
 	Waits    = "waits"    // Node starts waiting for others, undecided or holding a lock
 	Settled  = "settled"  // Node stops waiting
 	Commits  = "commits"  // Node commits transaction Value

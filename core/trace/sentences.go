@@ -36,6 +36,7 @@ var Sentences = [numEventKinds]string{
 var NoteSentences = map[string]string{
 	Round:     "{node} starts ballot {ballot}",
 	Refuses:   "{node} rejects ballot {ballot} from {to}[, because it has promised {vBallot}]",
+	Doubts:    "{node} gives up on its silent leader, {to}",
 	Waits:     "{node} waits[ for {value}]",
 	Settled:   "{node} no longer waits[ for {value}]",
 	Alarm:     "{node} raises an alarm[: {value}]",

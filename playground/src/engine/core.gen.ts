@@ -58,6 +58,8 @@ export enum Note {
   Suspects = "suspects",
   /** the detector of Node trusts To again */
   Trusts = "trusts",
+  /** Node gives up on its leader To, which has fallen silent */
+  Doubts = "doubts",
   /** Node starts waiting for others, undecided or holding a lock */
   Waits = "waits",
   /** Node stops waiting */
@@ -310,6 +312,7 @@ export const NOTE_SENTENCES: Readonly<Record<string, string>> = {
   "corrupts": "{message} from {from} to {to} is corrupted in transit",
   "cuts": "The link from {from} to {to} is cut",
   "disk *": "The disk of {node} {*}",
+  "doubts": "{node} gives up on its silent leader, {to}",
   "gives no answer any more": "{node} stops responding",
   "holds": "{message} from {from} to {to} is held back",
   "mends": "The link from {from} to {to} works again",

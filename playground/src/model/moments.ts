@@ -176,7 +176,7 @@ function isNotable({ trace, describe }: Narrator, i: number): boolean {
       if (changesLink(trace, i)) return endOfChange(trace, i) === i;
       if (trace.node(i) === NO_NODE) return false;
       if (trace.note(i) === Note.Proposes) return isSingleValue(describe);
-      return /^(holds|pauses|wiped|disk .*|clock .*)$/.test(trace.note(i));
+      return /^(holds|pauses|doubts|wiped|disk .*|clock .*)$/.test(trace.note(i));
     default:
       return false;
   }

@@ -169,7 +169,12 @@ func (p *lineParser) parseNodeAction(nodes []string, verb string) Action {
 		return &Vote{Nodes: nodes, Yes: p.requireOneOf([]string{"yes", "no"}) == "yes"}
 	}
 
-	return &Suspect{Nodes: nodes, Others: p.requireNodes(), Trusts: verb == "trusts"}
+	a := &Suspect{Nodes: nodes, Others: p.requireNodes(), Trusts: verb == "trusts"}
+	if !a.Trusts && p.consume("of") {
+		p.requireOneOf([]string{"silence"})
+		a.OfSilence = true
+	}
+	return a
 }
 
 func (p *lineParser) parseRecipients() (nodes []string, has bool) {

@@ -82,11 +82,12 @@ type (
 		Nodes []string
 		Timer string
 	}
-	// Suspect is `S2 suspects S1`, or `S2 trusts S1`.
+	// Suspect is `S2 suspects S1`, `S2 suspects S1 of silence`, or `S2 trusts S1`.
 	Suspect struct {
-		Nodes  []string
-		Others []string
-		Trusts bool
+		Nodes     []string
+		Others    []string
+		Trusts    bool
+		OfSilence bool
 	}
 	// Vote is `P2 votes no`.
 	Vote struct {

@@ -206,6 +206,9 @@ func describeEvent(r *scenario.Run, e *trace.Record) string {
 		}
 		return node + " gets a reply to " + value + "."
 	case trace.Note:
+		if note == trace.Doubts {
+			return node + " gives up on its silent leader, " + r.Log.Nodes[e.To] + "."
+		}
 		return describeNote(node, note, value, isClient(r, e.Node))
 	}
 	return ""
