@@ -140,7 +140,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
 
-	p.Protocol += " reads=index"
+	p.Protocol += " reads=index watchdog=on"
 	s.usesLeases = r.oneIn(10) || s.hasTrait(traitLeases)
 	if s.usesLeases {
 		p.Protocol += " lease=" + adversaryLease.String()

@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,4 +23,26 @@ func TestPlansWithEarlierRulesHaveNoSuspicions(t *testing.T) {
 		p := Draw(seed, Shape{Protocol: Shipping + " defaults=0.12"})
 		require.NotContains(t, p.Text(), "suspects")
 	}
+}
+
+func TestSwarmReachesTheWatchdog(t *testing.T) {
+	r := NewRunner()
+	for seed := range uint64(100) {
+		// The swarm has no step that causes a doubt, so each one comes from a watchdog.
+		if r.Run(Draw(seed, Shape{}), false).Faults[Doubts] > 0 {
+			return
+		}
+	}
+	t.Fatal("no follower has doubted its leader")
+}
+
+func TestAdversaryMakesFollowersDoubt(t *testing.T) {
+	r := NewRunner()
+	for seed := range uint64(100) {
+		p, outcome := r.runAdversary(seed, Shape{Adversary: true}, false)
+		if outcome.Faults[Doubts] > 0 && strings.Contains(p.Text(), " of silence") {
+			return
+		}
+	}
+	t.Fatal("no follower has doubted its leader")
 }

@@ -132,6 +132,7 @@ const (
 	Reordered        // messages that arrived after a later one
 	Holds            // messages held back by a step
 	Corrupted        // messages damaged
+	Doubts           // followers that gave up on a silent leader
 	Rounds           // attempts to lead
 	FaultKinds
 )
@@ -140,7 +141,7 @@ var faultNames = [FaultKinds]string{
 	"crashes", "crashes that lost writes", "crashes that kept some",
 	"torn records", "restarts", "wipes", "damaged disks", "slow disks", "clocks changed", "pauses",
 	"cuts", "messages cut off", "messages lost", "messages duplicated",
-	"messages out of order", "messages held", "messages damaged", "rounds begun",
+	"messages out of order", "messages held", "messages damaged", "leaders doubted", "rounds begun",
 }
 
 // String returns the name of f, in the plural.

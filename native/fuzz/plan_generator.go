@@ -156,6 +156,7 @@ func (pg *planGenerator) addOptionalStep(at Millis, text string) {
 // Delays stay well below the election timeout, because otherwise no leader could last.
 func (pg *planGenerator) pickTimingNetworkAndDisks() {
 	pg.electionTimeout = pick[Millis](&pg.prng, 20, 50, 100, 100, 200)
+	pg.useWatchdog()
 	pg.addHeaderLine("timeout "+pg.electionTimeout.String()+".."+(2*pg.electionTimeout).String(),
 		"timeout 100ms..200ms")
 	pg.faultsEnd = pg.electionTimeout * Millis(pg.between(8, 40))

@@ -83,6 +83,7 @@ const (
 	diskWipedNote
 	commandIssuedNote
 	ballotStartedNote
+	leaderDoubtedNote
 	recoveryDeadlineNote
 	unsyncedWritesKeptNote
 	tornWriteNote
@@ -102,6 +103,7 @@ var traceNoteKindsByText = map[string]traceNoteKind{
 	trace.Wiped:          diskWipedNote,
 	trace.Proposes:       commandIssuedNote,
 	trace.Round:          ballotStartedNote,
+	trace.Doubts:         leaderDoubtedNote,
 	recoveryDeadlineText: recoveryDeadlineNote,
 	"torn record":        tornWriteNote,
 	"disk stalls":        diskSlowedNote,
@@ -348,6 +350,8 @@ func (o *traceObserver) onAnnotation(r *trace.Record) {
 		o.faultCounts[Rounds]++
 		o.nodes[r.Node].role = Candidate
 		o.nodes[r.Node].ballot = r.Ballot
+	case leaderDoubtedNote:
+		o.faultCounts[Doubts]++
 	case recoveryDeadlineNote:
 		o.pastRecoveryDeadline = true
 	case unsyncedWritesKeptNote:
