@@ -70,7 +70,7 @@ export function silenceLeader(frame: Frame): Hint {
   const leader = leaderOf(frame);
   if (frame.stalled || !hasCuts(frame) || (leader && !isCutOff(frame, leader)))
     return split(frame);
-  return { text: "Nobody is told this time. Watch the timers around the servers run out." };
+  return { text: "Nobody is told this time. Watch the others notice the silence." };
 }
 
 export function forgetVotes(frame: Frame): Hint {

@@ -22,7 +22,8 @@ const TERMS: [term: TemplateResult | string, meaning: string][] = [
   ["Ballot", "A numbered attempt to lead. A higher ballot overrules a lower one."],
   [
     "Ring",
-    "A follower's timer. If the leader stays silent, it runs out, and an election follows.",
+    "A follower's timer. If the leader stays silent, it runs out, and an election follows. " +
+      "If a request is waiting, the follower may give up sooner.",
   ],
 ];
 

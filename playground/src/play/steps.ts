@@ -52,8 +52,13 @@ export const steps: Step[] = [
   {
     title: "Cut the leader off",
     survives: "silence",
-    lesson: "A crash closes connections, but silence could be a slow network, so servers wait.",
+    lesson: "Silence could be a slow network, so servers wait, but not long if a request waits.",
     hint: hints.silenceLeader,
+    // The watchdog needs a request that waits at a follower, and time to act before the timeout.
+    // A longer timeout would slow the step down: the heartbeats of the follower that is cut off
+    // with the leader hold up the election for three quarters of it.
+    prepare: (text) =>
+      text.replace("timeout 4s", "timeout 6s").replace("to leader every 3s", "to S4 every 1s"),
   },
   {
     title: "Make the logs disagree",

@@ -83,6 +83,15 @@ for (const step of steps.filter(({ survives }) => survives && survives !== "drop
     }
   });
 
+test("The leader that is cut off in step 2 is replaced before any timer runs out", async () => {
+  const step = steps.find(({ survives }) => survives === "silence")!;
+  for (let seed = 1; seed <= RUNS; seed++) {
+    await play(step, seed);
+    const election = run.frame!.survived.silence!.facts[1]!;
+    assert.match(election.text, /gave up before/, run.script.text(run.at));
+  }
+});
+
 // Otherwise an address that is saved meanwhile would open the run before its failure.
 test("A run does not look rewound while it goes back to the moment of a failure", async (t) => {
   let looksRewound = false;

@@ -155,6 +155,10 @@ func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, de
 		return t.messageText(s, r) + " is lost.", "Paxos tolerates this, and retries if it has to."
 	}
 
+	if t.isAnnotationWithText(r, trace.Doubts) {
+		return name + " gives up on " + t.nodeName(r.To) + ", which has fallen silent.",
+			"An election starts once no server in reach hears the leader."
+	}
 	if t.isAnnotationWithText(r, trace.Holds) {
 		return t.messageText(s, r) + " is delayed.", "A late message cannot change a chosen value."
 	}
@@ -241,6 +245,10 @@ func (t *Timeline) describeElection(
 	if n.electionCause == electionAfterCrash {
 		return name + " knows that its leader has stopped, so it starts ballot " +
 			ballotText(n.ballot) + " at once.", detail
+	}
+	if n.electionCause == electionAfterDoubt {
+		return name + " has given up on its silent leader, so it starts ballot " +
+			ballotText(n.ballot) + ".", detail
 	}
 	return name + " times out and starts ballot " + ballotText(n.ballot) + ".", detail
 }

@@ -57,6 +57,10 @@ func (o *oracle) reportedLostVote(name, slot string) bool {
 	})
 }
 
+func (o *oracle) isDoubtOf(name string, r *trace.Record) bool {
+	return r.Node == o.node(name) && o.text(r.Note) == trace.Doubts
+}
+
 func (o *oracle) isFetching(name string) bool {
 	_, lost := o.logOf(name)
 	return o.isUp(name) && len(lost) > 0
@@ -128,6 +132,17 @@ var sentenceClaims = []claim{
 			return o.isCandidate(m[1]) && r.Ballot == number(m[2]) &&
 				o.happened(r.At-5e6, r.At,
 					func(r *trace.Record) bool { return r.Kind == trace.Crash })
+		}),
+	newClaim("@ gives up on @, which has fallen silent.", func(o *oracle, m []string) bool {
+		return o.happened(o.now-3e6, o.now, func(r *trace.Record) bool {
+			return o.isDoubtOf(m[1], r) && r.To == o.node(m[2])
+		})
+	}),
+	newClaim("@ has given up on its silent leader, so it starts ballot #.",
+		func(o *oracle, m []string) bool {
+			r := o.started[m[1]]
+			return o.isCandidate(m[1]) && r.Ballot == number(m[2]) &&
+				o.happened(r.At-10e6, r.At, func(r *trace.Record) bool { return o.isDoubtOf(m[1], r) })
 		}),
 	newClaim("@ asks the others to accept * in slot #.", func(o *oracle, m []string) bool {
 		log, _ := o.logOf(m[1])

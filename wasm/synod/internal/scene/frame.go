@@ -184,6 +184,8 @@ func (t *Timeline) nodeStatusText(n *nodeState, role string, at int64) string {
 		return "disk damaged"
 	case role == "follower" && t.Timeout > 0 && silence >= t.Timeout:
 		return "follower · timed out"
+	case role == "follower" && n.doubtsLeader:
+		return "follower · gave up"
 	// Show the countdown only after a silence that is longer than the usual gap between heartbeats.
 	case role == "follower" && t.Timeout > 0 && silence >= t.Timeout*2/5:
 		return "follower · timeout in " + strconv.FormatInt((t.Timeout-silence)/1e6+1, 10) + " s"

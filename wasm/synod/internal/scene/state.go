@@ -56,6 +56,7 @@ type electionCause uint8
 const (
 	electionAfterSilence electionCause = iota // the node's timer ran out
 	electionAfterCrash                        // it did not wait, because its leader had crashed
+	electionAfterDoubt                        // it gave up on a silent leader before its timer ran out
 	electionOnRequest                         // the scenario started it
 )
 
@@ -69,6 +70,7 @@ type nodeState struct {
 	reproposalEndSlot  int64         // the highest slot that those promises reported, plus 1
 	electionCause      electionCause // why it started its last ballot
 	suspectsLeader     bool          // it has been told that the owner of its ballot has crashed
+	doubtsLeader       bool          // it has given up on its leader, and has not heard one since
 	electionTimerStart int64         // when its election timer last started, on its own clock
 	cutLinks           check.Set     // the nodes that its messages cannot reach
 	clock              nodeClock
@@ -215,6 +217,7 @@ func (t *Timeline) applyCrashOrRestart(s *clusterState, r *trace.Record) {
 	n.down = r.Kind == trace.Crash
 	n.paused = false
 	n.role = roleFollower
+	n.doubtsLeader = false
 	n.electionTimerStart = n.clock.localTime(r.At)
 	if r.Kind == trace.Restart {
 		// Its next promise, vote or heartbeat shows which ballot it follows now.
@@ -241,6 +244,7 @@ func (n *nodeState) adoptBallot(ballot int64, owner trace.Node, at int64) {
 	}
 	n.electionTimerStart = n.clock.localTime(at)
 	n.suspectsLeader = false
+	n.doubtsLeader = false
 }
 
 // ballotSortKey returns a number by which ballots are ordered. The trace negates those of real
@@ -259,6 +263,8 @@ func (n *nodeState) becomeCandidate(r *trace.Record, timeout int64) {
 		n.electionCause = electionOnRequest
 	case n.suspectsLeader && n.electionElapsed(r.At) < timeout:
 		n.electionCause = electionAfterCrash
+	case n.doubtsLeader && n.electionElapsed(r.At) < timeout:
+		n.electionCause = electionAfterDoubt
 	default:
 		n.electionCause = electionAfterSilence
 	}
@@ -269,18 +275,23 @@ func (n *nodeState) becomeCandidate(r *trace.Record, timeout int64) {
 	n.promises = check.SetOf(r.Node)
 	n.reproposalEndSlot = 0
 	n.suspectsLeader = false
+	n.doubtsLeader = false
 }
 
 func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 	switch n, text := &s.nodes[r.Node], t.trace.Names.Text(r.Note); text {
 	case trace.Round:
 		n.becomeCandidate(r, t.Timeout)
-		// An election that follows a crash at once is the more important news.
-		if n.electionCause == electionAfterCrash {
+		// An election that follows a crash or a doubt at once is the more important news.
+		if n.electionCause == electionAfterCrash || n.electionCause == electionAfterDoubt {
 			s.caption = captionEvent{recordIndex: none}
 		}
 	case trace.Suspects:
 		n.suspectsLeader = n.suspectsLeader || r.To == n.ballotOwner
+	case trace.Doubts:
+		n.doubtsLeader = true
+		n.electionTimerStart = n.clock.localTime(r.At) // as the replica's does
+		s.setCaption()
 	case trace.Proposes:
 		if t.Clients.Has(r.Node) {
 			n.lastRequestRecord = s.nextRecord - 1

@@ -131,6 +131,7 @@ func (t *Timeline) describeRecovery(
 var electionCauseTexts = [...]string{
 	electionAfterSilence: "It had to wait for its timer to run out.",
 	electionAfterCrash:   "It saw the connection close, so it did not wait.",
+	electionAfterDoubt:   "It gave up before its timer ran out.",
 	electionOnRequest:    "You made it time out.",
 }
 

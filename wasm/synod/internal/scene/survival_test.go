@@ -42,3 +42,16 @@ func TestStoppedServerThatIsAddedIsNotSaidToVote(t *testing.T) {
 	require.Contains(t, card.Title, "stopped")
 	require.Equal(t, "S6 is added", card.Facts[1].Headline)
 }
+
+func TestWriteThatWaitsAtAFollowerReplacesASilentLeaderEarly(t *testing.T) {
+	a := auditOfPlay(t, "at 9s cut S1 S2 <-> S3 S4 S5\nat 9s You sends put(a,1) to S4\n")
+	var sentences []string
+	for ms := int64(9000); ms < 16_000; ms += 250 {
+		f := a.frameAt(ms)
+		a.check(f)
+		sentences = append(sentences, f.Sentence)
+	}
+	require.Contains(t, sentences, "S4 gives up on S1, which has fallen silent.")
+	require.Equal(t, electionCauseTexts[electionAfterDoubt],
+		a.frameAt(16_000).Survived["silence"].Facts[1].Text)
+}
