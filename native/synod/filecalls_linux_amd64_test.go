@@ -183,7 +183,7 @@ func backupDirs(t *testing.T) (dirs []string) {
 }
 
 // resumedNumber matches a revision or a slot that a restore has taken from the clock.
-var resumedNumber = regexp.MustCompile(`\d{15,}`)
+var resumedNumber = regexp.MustCompile(`\d{14,}`)
 
 // verifiedState returns what an intact data directory holds, apart from the time of its restore.
 func verifiedState(t *testing.T, dir string) string {

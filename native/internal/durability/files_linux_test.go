@@ -48,7 +48,7 @@ var (
 	incidentalPattern = regexp.MustCompile(`^\.|^renewed$|\.part$|\.\d{8}-\d{6}\.\d+$`)
 	backupNamePattern = regexp.MustCompile(`synod-\d+-.*\.db$`)
 	// A restore takes its revision or slot from the clock.
-	resumedNumberPattern = regexp.MustCompile(`\d{15,}`)
+	resumedNumberPattern = regexp.MustCompile(`\d{14,}`)
 )
 
 // describe says what the files in a directory mean. Two runs of a command have the same
