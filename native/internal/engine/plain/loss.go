@@ -6,9 +6,10 @@ import (
 )
 
 // This file decides whether a snapshot in JSON has lost data. It has if a property that had
-// contents comes back empty, or has vanished while a new, empty one stands beside it, unless those
-// contents have moved to another property of the same object. No other difference counts, because
-// correct code may change a value, drop an expired entry, or remove a field.
+// contents comes back empty, or has vanished without a filled successor while a new, empty one
+// stands beside it, unless those contents have moved to another property of the same object. No
+// other difference counts, because correct code may change a value, drop an expired entry, or remove
+// a field.
 
 // maxCheckedDepth limits the nesting that is examined, because each level reads its text again.
 const maxCheckedDepth = 64
@@ -53,19 +54,25 @@ func findLoss(before, after []jsonText, dropped bool, depth int) (path string, l
 // findLostProperty is the part of findLoss that compares objects.
 func findLostProperty(before, after []jsonText, dropped bool, depth int) (path string, lost bool) {
 	old, now := propertiesOf(before), propertiesOf(after)
-	hasEmptyNewcomer := slices.ContainsFunc(now.names, func(name jsonText) bool {
-		return old.values[name] == nil && !anyIsFilled(now.values[name])
-	})
+	newcomers := now.missingFrom(old)
+	hasEmptyNewcomer := slices.ContainsFunc(newcomers, func(v []jsonText) bool { return !anyIsFilled(v) })
 
 	var gained contents // only a suspected loss is worth collecting them
 	for _, name := range old.names {
 		values := old.values[name]
+		// A renamed field keeps its position, so vanished and new properties pair up in order.
+		var successor []jsonText
+		if now.values[name] == nil && len(newcomers) > 0 {
+			successor = newcomers[0]
+			newcomers = newcomers[1:]
+		}
+
 		switch {
 		case dropped && len(values) < len(before): // it may have gone with its element
 			continue
 		case now.values[name] == nil:
 			path = ""
-			lost = hasEmptyNewcomer && hadContents(values, dropped)
+			lost = hasEmptyNewcomer && hadContents(values, dropped) && !mayBeMigrated(values, successor)
 		default:
 			path, lost = findLoss(values, now.values[name], dropped, depth-1)
 		}
@@ -83,6 +90,12 @@ func findLostProperty(before, after []jsonText, dropped bool, depth int) (path s
 	return "", false
 }
 
+// mayBeMigrated reports whether a vanished property's successor has contents, which a migration may
+// have computed from it. A scalar in the place of a collection is rather a new field's default.
+func mayBeMigrated(values, successor []jsonText) bool {
+	return anyIsFilled(successor) && values[0].isScalar() == successor[0].isScalar()
+}
+
 // hadContents reports whether values would leave contents behind. If some were dropped, that is
 // certain only if all of them had contents.
 func hadContents(values []jsonText, dropped bool) bool {
@@ -95,6 +108,9 @@ func hadContents(values []jsonText, dropped bool) bool {
 // wasConverted reports whether a scalar has another type now, as when "open" has become 0. Only a
 // migration does that, because package json would fail.
 func wasConverted(before, after jsonText) bool {
+	if before == "true" && after.isObject() { // a map of bools has become a set
+		return true
+	}
 	if !before.isScalar() || !after.isScalar() || before == "null" || after == "null" {
 		return false
 	}
@@ -169,6 +185,16 @@ func propertiesOf(objects []jsonText) properties {
 		}
 	}
 	return p
+}
+
+// missingFrom returns the values of each property that other lacks, in order.
+func (p properties) missingFrom(other properties) (values [][]jsonText) {
+	for _, name := range p.names {
+		if other.values[name] == nil {
+			values = append(values, p.values[name])
+		}
+	}
+	return values
 }
 
 // contents holds scalars and the names of members. It has false for the name of an empty member.
