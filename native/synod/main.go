@@ -59,7 +59,7 @@ cluster. To get started:
 		configurable(cli.RunsNodes(witness.Command())), setup.CertCommand())
 	addGroup(root, "Read and write data", append(ctl.KeyCommands(), ctl.Command())...)
 	addGroup(root, "Inspect and change a cluster", configurable(status.Command()),
-		configurable(admin.MemberCommand()), configurable(admin.TraceCommand()),
+		configurable(admin.MemberCommand(status.AwaitNewVoter)), configurable(admin.TraceCommand()),
 		configurable(admin.BenchCommand()), configurable(admin.DuCommand()))
 	addGroup(root, "Back up and recover", configurable(admin.BackupCommand()),
 		configurable(admin.RevertCommand()), configurable(datadir.RestoreCommand()),

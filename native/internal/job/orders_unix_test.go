@@ -8,7 +8,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
+
+func init() { testenv.DisableCache() }
 
 // connect returns both ends of a guard's connection, without any process.
 func connect(t *testing.T) (*Job, *orderReader) {

@@ -20,7 +20,6 @@ import (
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
-	"github.com/synodlab/synod/native/synod/internal/status"
 )
 
 // memberFlags are the flags of `synod member`.
@@ -33,11 +32,17 @@ type memberFlags struct {
 	peerAddress           string
 	waitTimeout           time.Duration
 	connection            remote.Flags
+	awaitNewVoter         NewVoterWait
 }
 
+// A NewVoterWait waits until `synod status` counts on a voter, after the node at endpoint has made
+// the change. It returns a later list of the same members, and what is still in doubt if it gives up.
+type NewVoterWait func(ctx context.Context, connection *remote.Flags, endpoint string,
+	changed *adminapi.MemberAnswer, voter uint8) (*adminapi.MemberAnswer, error)
+
 // MemberCommand returns `synod member`.
-func MemberCommand() *cobra.Command {
-	var f memberFlags
+func MemberCommand(awaitNewVoter NewVoterWait) *cobra.Command {
+	f := memberFlags{awaitNewVoter: awaitNewVoter}
 	c := &cobra.Command{
 		Use:   "member",
 		Short: "List and change the members of a running cluster",
@@ -228,7 +233,7 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	}
 	if slices.Contains([]string{"add", "add witness", "promote", "replace"}, r.Op) {
 		var doubt error
-		answer, doubt = status.AwaitNewVoter(ctx, &f.connection, f.endpoint, answer, r.Node)
+		answer, doubt = f.awaitNewVoter(ctx, &f.connection, f.endpoint, answer, r.Node)
 		if doubt != nil {
 			fmt.Fprintf(log, "the change was made, but %v; check `synod status`\n", doubt)
 		}
