@@ -253,7 +253,8 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		delivered := l.replica.AppliedTo()
 		l.drainReplicaOutput()
 		queued, _, _ := l.proposals.Counts()
-		again = (l.replica.AppliedTo() != delivered && queued > 0) || l.reads.Released()
+		retries := l.proposals.FollowLeader()
+		again = (l.replica.AppliedTo() != delivered && queued > 0) || l.reads.Released() || retries
 	}
 
 	l.logEndOfDoubt(now)

@@ -10,12 +10,10 @@ import (
 )
 
 // CheckTimeouts retries or ends the commands that might otherwise never be answered: those whose
-// leader has been replaced, whose frames were lost, whose deadline has passed, or whose client is
-// gone.
+// frames were lost, whose deadline has passed, or whose client is gone.
 func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 	ps.scanQueue(now)
 
-	orphaned := false
 	awaited := false
 	stranded := ps.strandedByDisk()
 	var silent []*Proposal
@@ -25,8 +23,7 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 		case p.state == proposalQueued: // scanQueue handles queued commands
 		case stranded || !ps.clientWaits(now, p, p.deadline):
 			silent = append(silent, p)
-		case ps.replica.Ballot() != p.ballot:
-			orphaned = true
+		case ps.replica.Ballot() != p.ballot: // FollowLeader handles the commands of earlier leaders
 		case p.state == proposalForwarded && ps.shouldResendToLeader(now, p):
 			silent = append(silent, p)
 		}
@@ -56,13 +53,31 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 			ps.forward(now, p)
 		}
 	}
+}
 
+// FollowLeader takes the next step toward retrying the commands whose leader has been replaced. It
+// reports whether there may be a new read or command to dispatch.
+func (ps *Proposals) FollowLeader() (progressed bool) {
 	if ps.newLeaderBarrier != nil {
+		if !ps.newLeaderBarrier.ended {
+			return false
+		}
 		ps.retryAfterLeaderChange()
-	} else if orphaned && ps.replica.LiveLeader() != paxos.NoNode {
-		ps.newLeaderBarrier = ps.reads.enqueueWithoutDeadline()
-		ps.barrierBallot = ps.replica.Ballot()
+		return true
 	}
+
+	ballot := ps.replica.Ballot()
+	if ballot == ps.barrierBallot || ps.replica.LiveLeader() == paxos.NoNode {
+		return false
+	}
+	ps.barrierBallot = ballot
+	for _, p := range ps.inFlight {
+		if p.state != proposalQueued && p.ballot != ballot {
+			ps.newLeaderBarrier = ps.reads.enqueueWithoutDeadline()
+			return true
+		}
+	}
+	return false
 }
 
 func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
@@ -71,9 +86,6 @@ func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
 // has executed all proposals that the new leader recovered. A command that is still unanswered by
 // then was most likely lost. If it was not, the session table executes only the first copy (B-31).
 func (ps *Proposals) retryAfterLeaderChange() {
-	if !ps.newLeaderBarrier.ended {
-		return
-	}
 	ps.newLeaderBarrier = nil
 	var again []*Proposal
 	for _, p := range ps.inFlight {
