@@ -193,7 +193,8 @@ export class Receipts {
     for (const [peer, { broken }] of this.heard) {
       if (!broken || broken.slot > applied || this.isWithdrawn(broken)) continue;
       if (this.holds(broken)) {
-        this.upheld = nameOf(broken);
+        // A receipt also holds if none of it can be checked, which says nothing in its favor.
+        if (this.checkableSums(broken).length) this.upheld = nameOf(broken);
         continue;
       }
       const third = this.heard.get(NODES.find((node) => node !== peer && node !== this.node)!);
@@ -220,14 +221,17 @@ export class Receipts {
     this.save();
   }
 
-  private holds({ node, slot, sums, paths }: Receipt): boolean {
-    const { results } = this;
+  private holds(receipt: Receipt): boolean {
+    const { slot, paths } = receipt;
+    return this.checkableSums(receipt).every(
+      ([after, sum]) => sum === this.results.sum(after, slot, paths),
+    );
+  }
+
+  private checkableSums({ node, sums }: Receipt): Receipt["sums"] {
     // Results that began from different states prove nothing about the code.
     const differedAt = this.differedAt(node) ?? Number.POSITIVE_INFINITY;
-    return sums.every(
-      ([after, sum]) =>
-        after < results.base || after >= differedAt || sum === results.sum(after, slot, paths),
-    );
+    return sums.filter(([after]) => after >= this.results.base && after < differedAt);
   }
 
   private save(): void {
