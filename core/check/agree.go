@@ -13,8 +13,10 @@ func (j *Judge) checkAgreement(i int, r *trace.Record, key int64) {
 	if !j.markApplicable(propAgreement) {
 		return
 	}
+	kind := DifferentDecisions
 	number := r.Slot
 	if key == keyedByView {
+		kind = DifferentViews
 		number = r.Ballot
 	}
 	in := j.instances.getOrCreate(number, key)
@@ -27,12 +29,12 @@ func (j *Judge) checkAgreement(i int, r *trace.Record, key int64) {
 	if in.learnedValue == r.Value {
 		return
 	}
-	word := " for slot "
-	if key == keyedByView {
-		word = " for view "
-	}
-	j.addViolation(propAgreement, i, int(in.learnedEvent)-1, in.learnedBy, " has ", in.learnedValue,
-		", ", r.Node, " has ", r.Value, formatLabeledNumber(word, number))
+	j.addViolation(propAgreement, i, int(in.learnedEvent)-1, Finding{
+		Kind:   kind,
+		First:  Party{Node: in.learnedBy, Value: in.learnedValue},
+		Second: Party{Node: r.Node, Value: r.Value},
+		Slot:   number,
+	})
 }
 
 // checkSlotlessAgreement checks "agree" for executions without slots: all servers execute the
@@ -45,7 +47,6 @@ func (j *Judge) checkSlotlessAgreement(
 		return
 	}
 	event, by := j.executedHistory.findDivergence(&j.traceLog.Histories, state)
-	place, was, is := j.firstDifferingCommands(j.executedHistory.fullSequence(), state)
-	j.addViolation(propAgreement, i, event, "command ", place, " of ", by, " is ", was, ", of ",
-		r.Node, " ", is)
+	j.addViolation(propAgreement, i, event,
+		j.findDifferentCommands(by, j.executedHistory.fullSequence(), r.Node, state))
 }

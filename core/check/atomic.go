@@ -28,13 +28,11 @@ func (j *Judge) checkAtomicCommit(i int, r *trace.Record, commit bool) {
 	j.commands.noteChosen(r.Value, r.At)
 	mine := 0
 	theirs := 1
-	did := " committed "
-	does := " aborts "
+	kind := AbortedAfterCommit
 	if commit {
 		mine = 1
 		theirs = 0
-		did = " aborted "
-		does = " commits "
+		kind = CommittedAfterAbort
 	}
 	o := growToIndex(&j.txnOutcomes.byTxn, int(r.Value))
 	if o.firstEvents[mine] == 0 {
@@ -42,7 +40,10 @@ func (j *Judge) checkAtomicCommit(i int, r *trace.Record, commit bool) {
 		o.firstNodes[mine] = r.Node
 	}
 	if j.markApplicable(propAtomicCommit) && o.firstEvents[theirs] != 0 {
-		j.addViolation(propAtomicCommit, i, int(o.firstEvents[theirs])-1,
-			o.firstNodes[theirs], did, r.Value, ", ", r.Node, does, r.Value)
+		j.addViolation(propAtomicCommit, i, int(o.firstEvents[theirs])-1, Finding{
+			Kind:   kind,
+			First:  Party{Node: o.firstNodes[theirs]},
+			Second: Party{Node: r.Node, Value: r.Value},
+		})
 	}
 }

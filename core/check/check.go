@@ -48,14 +48,17 @@ type Result struct {
 	Status Status
 	Event  int    // index of the record that shows the verdict; -1 if no single one does
 	Other  int    // index of the record that Event conflicts with; -1 if there is none
-	Detail string // one sentence of explanation; may be empty
+	Detail string // one sentence of explanation, for people only; may be empty
+
+	// Finding says how a safety property or "all-execute" is violated, if it is.
+	Finding Finding
 }
 
 // Violation describes a violated safety property and the record that violates it.
 type Violation struct {
 	Name         string
 	Event, Other int // as in Result
-	Detail       string
+	Finding      Finding
 }
 
 // property identifies a check. It is an index into propertyNames.

@@ -12,9 +12,11 @@ func (j *Judge) checkOneValueChosenPerSlot(i int, v *voteTally) {
 	}
 	first := j.votes.chosenValues[in.firstChosenIndex-1]
 	if j.markApplicable(propChosenOnce) && first.Value != v.value {
-		j.addViolation(propChosenOnce, i, first.Event, first.Value, " was chosen",
-			formatLabeledNumber(" under number ", first.Ballot), ", then ", v.value,
-			formatLabeledNumber(" under number ", v.ballot),
-			formatLabeledNumber(" in slot ", v.slot))
+		j.addViolation(propChosenOnce, i, first.Event, Finding{
+			Kind:   TwoValuesChosen,
+			First:  Party{Value: first.Value, Ballot: first.Ballot},
+			Second: Party{Value: v.value, Ballot: v.ballot},
+			Slot:   v.slot,
+		})
 	}
 }

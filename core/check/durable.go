@@ -35,7 +35,9 @@ func (j *Judge) checkReplyDurableAtRunEnd() {
 // shown.
 func (j *Judge) reportReplyNotDurable(event int, n trace.Node, state trace.History) {
 	answer, client := j.repliedHistory.findDivergence(&j.traceLog.Histories, state)
-	j.addViolation(propReplyDurable, event, answer, client, " was shown ",
-		j.repliedHistory.fullSequence(),
-		", and ", n, " has executed ", state)
+	j.addViolation(propReplyDurable, event, answer, Finding{
+		Kind:   ReplyNotExecuted,
+		First:  Party{Node: client, History: j.repliedHistory.fullSequence()},
+		Second: Party{Node: n, History: state},
+	})
 }

@@ -24,6 +24,7 @@ func Example() {
 	execute(0, "m1", "m2")
 	execute(1, "m2", "m1")
 	order := judge.Result("order")
-	fmt.Printf("%s at events %d and %d: %s\n", order.Status, order.Other, order.Event, order.Detail)
-	// Output: breaks at events 0 and 1: command 1 of S1 is m1, of S2 m2
+	fmt.Printf("%s at events %d and %d, in command %d\n",
+		order.Status, order.Other, order.Event, order.Finding.Slot)
+	// Output: breaks at events 0 and 1, in command 1
 }

@@ -66,8 +66,12 @@ func (j *Judge) checkAllServersExecutedAll() Result {
 			}
 			r.Status = Breaks
 			r.Event = int(c.firstEvent)
-			r.Detail = j.formatResultDetail(c.servers.lowestNode(), " executed ", trace.Value(v),
-				", ", n, " did not")
+			r.Finding = Finding{
+				Kind:   NotExecutedByAll,
+				First:  Party{Node: c.servers.lowestNode(), Value: trace.Value(v)},
+				Second: Party{Node: n},
+			}
+			r.Detail = r.Finding.Describe(j.traceLog, nil)
 			return r
 		}
 	}

@@ -8,6 +8,7 @@ import "github.com/synodlab/synod/core/trace"
 // such as r to the trace for each violation.
 func (j *Judge) checkInvariants(i int, r *trace.Record) {
 	if j.markApplicable(propInvariants) {
-		j.addViolation(propInvariants, i, -1, r.Node, " ", r.Value)
+		j.addViolation(propInvariants, i, -1,
+			Finding{Kind: BrokenInvariant, Second: Party{Node: r.Node, Value: r.Value}})
 	}
 }

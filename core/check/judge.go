@@ -71,10 +71,9 @@ type Judge struct {
 
 // propertyVerdict is the current result for one property.
 type propertyVerdict struct {
-	applicable                       bool // the property applied to some event of the run
-	violations                       int  // number of violations
-	violatingEvent, conflictingEvent int32
-	detail                           string
+	applicable bool // the property applied to some event of the run
+	violations int  // number of violations
+	first      int  // index of the first one in Judge.violations
 }
 
 // promisedBallot is a proposal number together with the record that set it.
@@ -376,7 +375,7 @@ func (j *Judge) Result(name string) Result {
 	case propAllExecute:
 		return j.checkAllServersExecutedAll()
 	}
-	return j.verdict(p).result(name)
+	return j.safetyResult(p)
 }
 
 // Results appends to dst the verdicts on the safety properties that are checked in this run. It
@@ -385,7 +384,7 @@ func (j *Judge) Result(name string) Result {
 func (j *Judge) Results(dst []Result) []Result {
 	for p := range lastSafetyProperty + 1 {
 		if j.isPropertyEnabled(p) && (p != propInvariants || j.verdicts[p].violations > 0) {
-			dst = append(dst, j.verdict(p).result(propertyNames[p]))
+			dst = append(dst, j.safetyResult(p))
 		}
 	}
 	return dst
@@ -406,14 +405,17 @@ func (j *Judge) verdict(p property) *propertyVerdict {
 	return &j.verdicts[p]
 }
 
-func (v *propertyVerdict) result(name string) Result {
-	r := Result{Name: name, Event: -1, Other: -1}
+func (j *Judge) safetyResult(p property) Result {
+	v := j.verdict(p)
+	r := Result{Name: propertyNames[p], Event: -1, Other: -1}
 	switch {
 	case v.violations > 0:
+		first := &j.violations[v.first]
 		r.Status = Breaks
-		r.Event = int(v.violatingEvent)
-		r.Other = int(v.conflictingEvent)
-		r.Detail = v.detail
+		r.Event = first.Event
+		r.Other = first.Other
+		r.Finding = first.Finding
+		r.Detail = first.Finding.Describe(j.traceLog, nil)
 	case v.applicable:
 		r.Status = Holds
 	}
@@ -434,22 +436,17 @@ func (j *Judge) markApplicable(p property) bool {
 }
 
 // addViolation records a violation of property p. event is the index of the violating record, and
-// other is the index of the record that it conflicts with, or -1. The parts of why are joined into
-// the explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates
-// the trace hash in shared links.
-func (j *Judge) addViolation(p property, event, other int, why ...any) {
-	detail := j.formatResultDetail(why...)
-	j.reportViolation(&j.verdicts[p],
-		Violation{Name: propertyNames[p], Event: event, Other: other, Detail: detail})
+// other is the index of the record that it conflicts with, or -1.
+func (j *Judge) addViolation(p property, event, other int, f Finding) {
+	j.reportViolation(&j.verdicts[p], p, event, other, f)
 }
 
 // reportViolation adds a violation to verdict v, and to the next result of Violations.
-func (j *Judge) reportViolation(v *propertyVerdict, found Violation) {
+func (j *Judge) reportViolation(v *propertyVerdict, p property, event, other int, f Finding) {
 	if v.violations == 0 {
-		v.violatingEvent = int32(found.Event)
-		v.conflictingEvent = int32(found.Other)
-		v.detail = found.Detail
+		v.first = len(j.violations)
 	}
 	v.violations++
-	j.violations = append(j.violations, found)
+	j.violations = append(j.violations,
+		Violation{Name: propertyNames[p], Event: event, Other: other, Finding: f})
 }

@@ -12,6 +12,9 @@ func (j *Judge) checkLearnedIsChosen(i int, r *trace.Record) {
 	if _, ok := j.votes.findChosen(r.Value, r.Slot); ok {
 		return
 	}
-	j.addViolation(propLearnedIsChosen, i, -1, r.Node, " learns that ", r.Value, " is chosen",
-		formatLabeledNumber(" in slot ", r.Slot), "; no quorum has accepted it under one number")
+	j.addViolation(propLearnedIsChosen, i, -1, Finding{
+		Kind:   LearnedUnchosen,
+		Second: Party{Node: r.Node, Value: r.Value},
+		Slot:   r.Slot,
+	})
 }

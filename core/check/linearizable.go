@@ -21,13 +21,11 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 	t := &j.traceLog.Histories
 	if !straight {
 		other, by := j.repliedHistory.findDivergence(t, r.State)
-		j.addViolation(propLinearizable, i, other,
-			"no order explains what ", by, " and ", r.Node, " were shown")
-		// Links hold the hash of the trace, which includes that sentence. So only the result can
-		// have a better one for two replies to the same client.
-		if v := &j.verdicts[propLinearizable]; by == r.Node && v.violations == 1 {
-			v.detail = j.formatResultDetail("no order explains two replies that ", by, " received")
-		}
+		j.addViolation(propLinearizable, i, other, Finding{
+			Kind:   UnorderedReplies,
+			First:  Party{Node: by},
+			Second: Party{Node: r.Node},
+		})
 		return
 	}
 
@@ -45,9 +43,11 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 	switch floor := int(c.minHistoryLen); {
 	case place > floor && place <= n, place == 0 && n >= floor, place > n && n >= floor:
 	default:
-		j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[floor-1]),
-			r.Node, " is shown ", r.State, " for ", r.Value,
-			", which was issued when ", j.repliedHistory.prefixes[floor-1], " had been shown")
+		j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[floor-1]), Finding{
+			Kind:   StaleState,
+			First:  Party{History: j.repliedHistory.prefixes[floor-1]},
+			Second: Party{Node: r.Node, Value: r.Value, History: r.State},
+		})
 	}
 }
 
@@ -59,8 +59,8 @@ func (j *Judge) checkNoDuplicateEffects(i int) {
 		v, _ := j.traceLog.Histories.Last(j.repliedHistory.prefixes[d])
 		place := j.repliedHistory.positionOf(v)
 		if place != d+1 && !j.isNoOp(v) && j.needsLinearizabilityCheck() {
-			j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[place-1]), v,
-				" takes effect twice")
+			j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[place-1]),
+				Finding{Kind: TookEffectTwice, Second: Party{Value: v}})
 		}
 	}
 }

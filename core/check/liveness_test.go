@@ -127,7 +127,8 @@ func TestExecutedByAllCheckFailsWhenAServerMissesACommand(t *testing.T) {
 	r := newTrace(t).withoutAccepts().executes(s1, "m2").executes(s1, "m2", "m1").
 		executes(s2, "m2").
 		executes(s3, "m2").executes(s3, "m2", "m1").end(true)
-	require.Equal(t, "S1 executed m1, S2 did not", r.requireViolation("all-execute", 1, -1).Detail)
+	require.Equal(t, Finding{NotExecutedByAll, r.party(s1, "m1"), Party{Node: s2}, 0},
+		r.requireViolation("all-execute", 1, -1).Finding)
 	r.executes(s2, "m2", "m1").requireStatus(Holds, "all-execute")
 }
 

@@ -40,8 +40,11 @@ func (j *Judge) checkMutualExclusion(i int, r *trace.Record, c *issuedCommand) {
 		j.lockHolders.grantEvents[r.Node] = int32(i)
 		if j.markApplicable(propMutualExclusion) && others != 0 {
 			n := others.lowestNode()
-			j.addViolation(propMutualExclusion, i, int(j.lockHolders.grantEvents[n]), n, " and ",
-				r.Node, " both hold the lock")
+			j.addViolation(propMutualExclusion, i, int(j.lockHolders.grantEvents[n]), Finding{
+				Kind:   TwoLockHolders,
+				First:  Party{Node: n},
+				Second: Party{Node: r.Node},
+			})
 		}
 	}
 }

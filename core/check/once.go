@@ -18,15 +18,15 @@ func (j *Judge) checkAtMostOnce(i int, r *trace.Record, s *serverExecutionState,
 		place := j.executedHistory.positionOf(r.Value)
 		if place < int(t.Len(state)) && place > 0 {
 			j.addViolation(propAtMostOnce, i, int(j.executedHistory.addedByEvent[place-1]),
-				j.describeReexecution(r, state))
+				reexecution(r, state))
 		}
 		return
 	}
 	if t.Has(before, r.Value) {
-		j.addViolation(propAtMostOnce, i, -1, j.describeReexecution(r, state))
+		j.addViolation(propAtMostOnce, i, -1, reexecution(r, state))
 	}
 }
 
-func (j *Judge) describeReexecution(r *trace.Record, state trace.History) string {
-	return j.formatResultDetail(r.Node, " executes ", r.Value, " again: ", state)
+func reexecution(r *trace.Record, state trace.History) Finding {
+	return Finding{Kind: ExecutedTwice, Second: Party{Node: r.Node, Value: r.Value, History: state}}
 }

@@ -34,16 +34,17 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 			since = event
 		}
 
-		place, was, is := j.firstDifferingCommands(theirs, state)
-		j.addViolation(propExecutionOrder, i, since,
-			"command ", place, " of ", n, " is ", was, ", of ", r.Node, " ", is)
+		j.addViolation(propExecutionOrder, i, since, j.findDifferentCommands(n, theirs, r.Node, state))
 		return
 	}
 }
 
-// firstDifferingCommands returns the first position, from 1, at which a and b have different
-// commands, and these commands.
-func (j *Judge) firstDifferingCommands(a, b trace.History) (place int64, inA, inB trace.Value) {
+// findDifferentCommands finds the first position at which the sequences a and b of two servers have
+// different commands.
+func (j *Judge) findDifferentCommands(
+	serverA trace.Node, a trace.History, serverB trace.Node, b trace.History,
+) Finding {
+	var inA, inB trace.Value
 	t := &j.traceLog.Histories
 	shorter := min(t.Len(a), t.Len(b))
 	for t.Len(a) > shorter {
@@ -52,9 +53,15 @@ func (j *Judge) firstDifferingCommands(a, b trace.History) (place int64, inA, in
 	for t.Len(b) > shorter {
 		inB, b = t.Last(b)
 	}
-	for place = int64(shorter) + 1; a != b; place-- {
+	place := int64(shorter) + 1
+	for ; a != b; place-- {
 		inA, a = t.Last(a)
 		inB, b = t.Last(b)
 	}
-	return place, inA, inB
+	return Finding{
+		Kind:   DifferentCommands,
+		First:  Party{Node: serverA, Value: inA},
+		Second: Party{Node: serverB, Value: inB},
+		Slot:   place,
+	}
 }

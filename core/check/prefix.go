@@ -57,14 +57,16 @@ func (j *Judge) reportConflictingReplies(i int, a *clientReply) {
 	if was == nil {
 		return
 	}
+	first := Party{Node: was.client, History: was.history}
+	second := Party{Node: a.client, History: a.history}
 	if j.isPropertyEnabled(propPrefixConsistency) &&
 		j.verdicts[propPrefixConsistency].violations < maxReportedConflicts {
 		j.addViolation(propPrefixConsistency, i, int(was.eventIndex),
-			was.client, " was shown ", was.history, ", ", a.client, " is shown ", a.history)
+			Finding{Kind: ConflictingReplies, First: first, Second: second})
 	}
 	if j.markApplicable(propReplyDurable) {
-		j.addViolation(propReplyDurable, i, int(was.eventIndex), was.client, " was shown ",
-			was.history, ", and the service now shows ", a.history)
+		j.addViolation(propReplyDurable, i, int(was.eventIndex),
+			Finding{Kind: ReplyRetracted, First: first, Second: second})
 	}
 }
 

@@ -39,8 +39,11 @@ func (j *Judge) onBecomeLeader(i int, r *trace.Record) {
 	if r.Ballot == trace.NoNumber {
 		if others != 0 {
 			n := others.lowestNode()
-			j.addViolation(propOnePrimary, i, int(j.leaders.electionEvents[n]),
-				n, " and ", r.Node, " both act as primary")
+			j.addViolation(propOnePrimary, i, int(j.leaders.electionEvents[n]), Finding{
+				Kind:   TwoPrimaries,
+				First:  Party{Node: n},
+				Second: Party{Node: r.Node},
+			})
 		}
 		return
 	}
@@ -52,8 +55,12 @@ func (j *Judge) onBecomeLeader(i int, r *trace.Record) {
 		return
 	}
 	if n := trace.Node(term.value); n != r.Node {
-		j.addViolation(propOnePrimary, i, int(term.eventIndex),
-			n, " and ", r.Node, " both act as primary of ", r.Ballot)
+		j.addViolation(propOnePrimary, i, int(term.eventIndex), Finding{
+			Kind:   TwoPrimariesOfView,
+			First:  Party{Node: n},
+			Second: Party{Node: r.Node},
+			Slot:   r.Ballot,
+		})
 	}
 }
 

@@ -1,6 +1,10 @@
 package check
 
-import "github.com/synodlab/synod/core/trace"
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/trace"
+)
 
 // tickMicros is the unit of time in which [Judge.NoProgress] counts, in microseconds.
 const tickMicros = 10_000
@@ -53,18 +57,17 @@ func (j *Judge) Decides(n int) Result {
 		Event:  int(j.progress.firstDecisionEvent) - 1,
 		Other:  -1,
 	}
-	rounds := int64(j.progress.roundsToFirstDecision)
+	rounds := j.progress.roundsToFirstDecision
 	switch {
 	case j.progress.decisionCount == 0 && len(j.commands.list)+len(j.rounds.all) == 0:
 		r.Status = NotApplicable
 	case j.progress.decisionCount == 0:
-		r.Detail = j.formatResultDetail("nothing is chosen after ",
-			int64(len(j.rounds.all)), " rounds")
-	case n > 0 && rounds > int64(n):
-		r.Detail = j.formatResultDetail("something is chosen only in round ", rounds)
+		r.Detail = "nothing is chosen after " + strconv.Itoa(len(j.rounds.all)) + " rounds"
+	case n > 0 && rounds > n:
+		r.Detail = "something is chosen only in round " + strconv.Itoa(rounds)
 	default:
 		r.Status = Holds
-		r.Detail = j.formatResultDetail("something is chosen in round ", rounds)
+		r.Detail = "something is chosen in round " + strconv.Itoa(rounds)
 	}
 	return r
 }
@@ -100,10 +103,9 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 		r.Detail = "a request is unanswered, and nothing more can happen"
 	case j.now-since >= int64(ticks)*tickMicros:
 		r.Status = Holds
-		r.Detail = j.formatResultDetail("no progress for ", (j.now-since)/tickMicros, " ticks")
+		r.Detail = numberText("no progress for ", (j.now-since)/tickMicros) + " ticks"
 	default:
-		r.Detail = j.formatResultDetail("the last progress was ",
-			(j.now-since)/tickMicros, " ticks ago")
+		r.Detail = numberText("the last progress was ", (j.now-since)/tickMicros) + " ticks ago"
 	}
 	return r
 }

@@ -12,8 +12,11 @@ func (j *Judge) onPromise(i int, r *trace.Record) {
 	}
 	bound, at := j.highestPromise(r)
 	if r.Ballot < bound {
-		j.addViolation(propPromiseKept, i, at, r.Node, " promises ", r.Ballot,
-			" after it promised ", bound)
+		j.addViolation(propPromiseKept, i, at, Finding{
+			Kind:   PromisedLower,
+			First:  Party{Ballot: bound},
+			Second: Party{Node: r.Node, Ballot: r.Ballot},
+		})
 		return
 	}
 	j.notePromise(i, r, r.Slot)
@@ -28,8 +31,11 @@ func (j *Judge) checkPromise(i int, r *trace.Record) {
 	}
 	bound, at := j.highestPromise(r)
 	if r.Ballot < bound {
-		j.addViolation(propPromiseKept, i, at, r.Node, " accepts ", r.Value, " under number ",
-			r.Ballot, " after it promised ", bound)
+		j.addViolation(propPromiseKept, i, at, Finding{
+			Kind:   AcceptedLower,
+			First:  Party{Ballot: bound},
+			Second: Party{Node: r.Node, Value: r.Value, Ballot: r.Ballot},
+		})
 		return
 	}
 	// Only in some protocols does accepting a number also promise it; see [Config].

@@ -47,8 +47,12 @@ func (j *Judge) onPropose(i int, r *trace.Record) {
 		return
 	}
 	if j.markApplicable(propUniqueProposal) && first != nil {
-		j.addViolation(propUniqueProposal, i, int(first.sendEvent), first.value, " and ", r.Value,
-			" are both proposed under number ", r.Ballot, formatLabeledNumber(" in slot ", r.Slot))
+		j.addViolation(propUniqueProposal, i, int(first.sendEvent), Finding{
+			Kind:   BallotReused,
+			First:  Party{Value: first.value},
+			Second: Party{Value: r.Value, Ballot: r.Ballot},
+			Slot:   r.Slot,
+		})
 	}
 	in := j.instances.getOrCreate(r.Slot, keyedBySlot)
 	s := &j.proposals
@@ -73,9 +77,11 @@ func (j *Judge) checkSafeProposal(i int, r *trace.Record, in *consensusInstance)
 		return
 	}
 	if r.Ballot > in.lowestChosenBallot && r.Value != in.lowestChosenValue {
-		j.addViolation(propSafeProposal, i, int(in.lowestChosenEvent)-1,
-			j.describeUnsafeProposal(in.lowestChosenValue, in.lowestChosenBallot, r.Value,
-				r.Ballot))
+		j.addViolation(propSafeProposal, i, int(in.lowestChosenEvent)-1, Finding{
+			Kind:   UnsafeProposal,
+			First:  Party{Value: in.lowestChosenValue, Ballot: in.lowestChosenBallot},
+			Second: Party{Value: r.Value, Ballot: r.Ballot},
+		})
 	}
 }
 
@@ -92,16 +98,11 @@ func (j *Judge) checkProposalsOnChosen(i int, v *voteTally) {
 	for ; at != 0 && j.markApplicable(propSafeProposal); at = j.proposals.list[at-1].prevSameSlot {
 		p := &j.proposals.list[at-1]
 		if p.ballot > v.ballot && p.value != v.value {
-			j.addViolation(propSafeProposal, i, int(p.sendEvent),
-				j.describeUnsafeProposal(v.value, v.ballot, p.value, p.ballot))
+			j.addViolation(propSafeProposal, i, int(p.sendEvent), Finding{
+				Kind:   UnsafeProposal,
+				First:  Party{Value: v.value, Ballot: v.ballot},
+				Second: Party{Value: p.value, Ballot: p.ballot},
+			})
 		}
 	}
-}
-
-// describeUnsafeProposal returns the explanation for a proposal that conflicts with a chosen value.
-func (j *Judge) describeUnsafeProposal(
-	chosen trace.Value, low int64, proposed trace.Value, high int64,
-) string {
-	return j.formatResultDetail(chosen, " is chosen under number ", low, ", ", proposed,
-		" is proposed under ", high)
 }

@@ -35,14 +35,8 @@ func (j *Judge) checkReadOrder(i int, r *trace.Record, key []byte, read, confirm
 		return
 	}
 
-	detail := j.formatResultDetail(r.Value, " returned ", r.VValue, " to ", r.Node,
-		", although an earlier read had returned a newer value")
-	j.reportViolation(&j.reversedRead, Violation{
-		Name:   propertyNames[propLinearizable],
-		Event:  i,
-		Other:  int(earlier.replyEvent),
-		Detail: detail,
-	})
+	j.reportViolation(&j.reversedRead, propLinearizable, i, int(earlier.replyEvent),
+		Finding{Kind: ReversedRead, Second: readerOf(r)})
 }
 
 // observe records that reply i reflects the given number of executed commands. Only the first reply

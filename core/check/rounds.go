@@ -1,6 +1,10 @@
 package check
 
-import "github.com/synodlab/synod/core/trace"
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/trace"
+)
 
 // proposerRoundTracker tracks the rounds of proposers and leaders, in the order in which they
 // began.
@@ -125,12 +129,11 @@ func (j *Judge) Livelock(n int) Result {
 			r.Status = Holds
 			r.Event = int(k.startEvent)
 			r.Other = int(j.rounds.all[first].startEvent)
-			r.Detail = j.formatResultDetail(int64(length), " consecutive rounds were preempted")
+			r.Detail = strconv.Itoa(length) + " consecutive rounds were preempted"
 			return r
 		}
 	}
 
-	r.Detail = j.formatResultDetail("at most ", int64(longest),
-		" consecutive rounds were preempted")
+	r.Detail = "at most " + strconv.Itoa(longest) + " consecutive rounds were preempted"
 	return r
 }

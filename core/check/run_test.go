@@ -173,9 +173,19 @@ func (r *checkedTrace) requireViolation(name string, event, other int) Result {
 	require.Equal(r, [2]int{event, other}, [2]int{got.Event, got.Other}, "%s: %s", name, got.Detail)
 	require.NotEmpty(r, got.Detail)
 	if Safety(name) {
-		require.Contains(r, r.violations, Violation{name, event, other, got.Detail})
+		require.Contains(r, r.violations, Violation{name, event, other, got.Finding})
 	}
 	return got
+}
+
+// party returns a party of a finding that has a node and a value.
+func (r *checkedTrace) party(n trace.Node, value string) Party {
+	return Party{Node: n, Value: r.log.Names.Of(value)}
+}
+
+// vote returns a party of a finding that has a value and a ballot.
+func (r *checkedTrace) vote(value string, ballot int64) Party {
+	return Party{Value: r.log.Names.Of(value), Ballot: ballot}
 }
 
 func (r *checkedTrace) requireStatus(s Status, names ...string) {

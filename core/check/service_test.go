@@ -14,7 +14,8 @@ func TestDivergentExecutionViolatesOrderAndPrefixConsistency(t *testing.T) {
 		executes(s1, "m1", "m2").executes(s2, "m2", "m1").
 		getsReply(c1, "m1", "m1").getsReply(c2, "m2", "m2").
 		getsReply(c2, "m2", "m1", "m2").getsReply(c1, "m1", "m2", "m1")
-	require.Equal(t, "command 1 of S1 is m1, of S2 m2", r.requireViolation("order", 3, 2).Detail)
+	require.Equal(t, Finding{DifferentCommands, r.party(s1, "m1"), r.party(s2, "m2"), 1},
+		r.requireViolation("order", 3, 2).Finding)
 	r.requireViolation("agree", 3, 2)
 	r.requireViolation("prefix", 7, 6)
 	pairs := [][2]int{}
@@ -107,7 +108,8 @@ func TestReplyDurabilityCheckFailsOnAConflictingFinalState(t *testing.T) {
 func TestLockCheckFailsWithTwoHolders(t *testing.T) {
 	r := newTrace(t).withoutAccepts().issues(c1, "C1:acquire").issues(c2, "C2:acquire").
 		getsResult(c1, "C1:acquire", "granted").getsResult(c2, "C2:acquire", "granted")
-	require.Equal(t, "C1 and C2 both hold the lock", r.requireViolation("lock", 3, 2).Detail)
+	require.Equal(t, Finding{TwoLockHolders, Party{Node: c1}, Party{Node: c2}, 0},
+		r.requireViolation("lock", 3, 2).Finding)
 }
 
 func TestLockIsFreeOnceAReleaseIsSent(t *testing.T) {
@@ -125,7 +127,8 @@ func TestLockCheckIgnoresALateGrantAfterRelease(t *testing.T) {
 		issues(c2, "C2:acquire").getsResult(c2, "C2:acquire", "granted")
 	r.requireStatus(Holds, "lock")
 	r.issues(c1, "C1:acquire#4").getsResult(c1, "C1:acquire#4", "granted")
-	require.Equal(t, "C2 and C1 both hold the lock", r.requireViolation("lock", 8, 6).Detail)
+	require.Equal(t, Finding{TwoLockHolders, Party{Node: c2}, Party{Node: c1}, 0},
+		r.requireViolation("lock", 8, 6).Finding)
 }
 
 func TestLockIsFreeOnceReleaseIsAcknowledged(t *testing.T) {
@@ -166,8 +169,8 @@ func TestOnePrimaryCheckFailsOnTwoPrimariesInOneView(t *testing.T) {
 func TestAtomicityCheckFailsOnMixedCommitAndAbort(t *testing.T) {
 	r := newTrace(t).note(s1, trace.Commits, "t1").note(s2, trace.Aborts, "t2")
 	r.requireStatus(Holds, "atomic")
-	require.Equal(t, "S1 committed t1, S3 aborts t1",
-		r.note(s3, trace.Aborts, "t1").requireViolation("atomic", 2, 0).Detail)
+	require.Equal(t, Finding{AbortedAfterCommit, Party{Node: s1}, r.party(s3, "t1"), 0},
+		r.note(s3, trace.Aborts, "t1").requireViolation("atomic", 2, 0).Finding)
 	newTrace(t).note(s1, trace.Aborts, "t").note(s2, trace.Commits, "t").
 		requireViolation("atomic", 1, 0)
 }

@@ -38,7 +38,8 @@ func TestNoCheckAppliesToAnEmptyRun(t *testing.T) {
 
 func TestAgreementCheckFailsWhenNodesLearnDifferentValues(t *testing.T) {
 	r := newTrace(t).learns(s1, noSlot, "v").learns(s2, noSlot, "v").learns(s3, noSlot, "w")
-	require.Equal(t, "S1 has v, S3 has w", r.requireViolation("agree", 2, 0).Detail)
+	require.Equal(t, Finding{DifferentDecisions, r.party(s1, "v"), r.party(s3, "w"), noSlot},
+		r.requireViolation("agree", 2, 0).Finding)
 }
 
 func TestAgreementCheckAllowsDifferentValuesInDifferentSlots(t *testing.T) {
@@ -75,8 +76,8 @@ func TestChosenOnceCheckFailsWhenTwoValuesHaveQuorums(t *testing.T) {
 	r := newTrace(t).issues(c1, "v0").issues(c2, "v1").
 		accepts(s2, 1, "v1").accepts(s3, 1, "v1"). // chosen
 		accepts(s3, 0, "v0").accepts(s1, 2, "v0").accepts(s3, 2, "v0")
-	require.Equal(t, "v1 was chosen under number 1, then v0 under number 2",
-		r.requireViolation("chosen-once", 6, 3).Detail)
+	require.Equal(t, Finding{TwoValuesChosen, r.vote("v1", 1), r.vote("v0", 2), noSlot},
+		r.requireViolation("chosen-once", 6, 3).Finding)
 	require.Len(t, r.judge.Chosen(), 2)
 }
 
@@ -189,8 +190,8 @@ func TestSafeProposalCheckFailsOnAConflictingHigherBallot(t *testing.T) {
 func TestSafeProposalCheckIncludesEarlierProposals(t *testing.T) {
 	r := newTrace(t).proposes(s1, 1, "x").proposes(s2, 2, "y").
 		accepts(s1, 1, "x").accepts(s2, 1, "x")
-	require.Equal(t, "x is chosen under number 1, y is proposed under 2",
-		r.requireViolation("safe-proposal", 3, 1).Detail)
+	require.Equal(t, Finding{UnsafeProposal, r.vote("x", 1), r.vote("y", 2), 0},
+		r.requireViolation("safe-proposal", 3, 1).Finding)
 }
 
 func TestSafeProposalCheckUsesTheLowestChosenBallot(t *testing.T) {

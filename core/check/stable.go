@@ -15,8 +15,12 @@ func (j *Judge) checkLearnedValueUnchanged(i int, r *trace.Record) {
 		return
 	}
 	if trace.Value(was.value) != r.Value {
-		j.addViolation(propStability, i, int(was.eventIndex), r.Node, " learnt ",
-			trace.Value(was.value), " and now ", r.Value, formatLabeledNumber(" in slot ", r.Slot))
+		j.addViolation(propStability, i, int(was.eventIndex), Finding{
+			Kind:   LearnedAnother,
+			First:  Party{Value: trace.Value(was.value)},
+			Second: Party{Node: r.Node, Value: r.Value},
+			Slot:   r.Slot,
+		})
 	}
 }
 
@@ -33,13 +37,18 @@ func (j *Judge) checkExecutionAppendOnly(
 		return
 	}
 	if s.history != 0 && !j.isHistoryPrefixOf(s.history, state) {
-		j.addViolation(propStability, i, int(s.lastHistoryChangeEvent), r.Node,
-			" had executed ", s.history,
-			" and now ", state)
+		j.addViolation(propStability, i, int(s.lastHistoryChangeEvent), Finding{
+			Kind:   HistoryChanged,
+			First:  Party{History: s.history},
+			Second: Party{Node: r.Node, History: state},
+		})
 		return
 	}
 	if !j.arePrefixConsistent(s.longestHistory, state) {
-		j.addViolation(propStability, i, int(s.longestHistoryEvent),
-			r.Node, " once had executed ", s.longestHistory, " and now ", state)
+		j.addViolation(propStability, i, int(s.longestHistoryEvent), Finding{
+			Kind:   HistoryChanged,
+			First:  Party{History: s.longestHistory},
+			Second: Party{Node: r.Node, History: state},
+		})
 	}
 }

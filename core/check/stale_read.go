@@ -38,8 +38,8 @@ func (j *Judge) checkReadValue(i int, r *trace.Record, read *issuedCommand) {
 	source := j.findWriteSince(key, j.traceLog.Names.Bytes(r.VValue), write)
 	if source == nil {
 		j.sawStaleRead = true
-		j.addViolation(propLinearizable, i, int(write.replyEvent), r.Value, " returned ", r.VValue,
-			" to ", r.Node, ", although ", write.value, " was confirmed before the read began")
+		j.addViolation(propLinearizable, i, int(write.replyEvent),
+			Finding{Kind: StaleValue, First: Party{Value: write.value}, Second: readerOf(r)})
 		return
 	}
 	j.checkReadOrder(i, r, key, read, write)
@@ -58,15 +58,12 @@ func (j *Judge) checkSourceWasExecuted(i int, r *trace.Record, source *issuedCom
 		return
 	}
 
-	detail := j.formatResultDetail(r.Value, " returned ", r.VValue, " to ", r.Node,
-		", which is stale, because no server has executed ", source.value)
-	j.reportViolation(&j.unexecutedSource, Violation{
-		Name:   propertyNames[propLinearizable],
-		Event:  i,
-		Other:  int(source.issueEvent),
-		Detail: detail,
-	})
+	j.reportViolation(&j.unexecutedSource, propLinearizable, i, int(source.issueEvent),
+		Finding{Kind: UnexecutedWrite, First: Party{Value: source.value}, Second: readerOf(r)})
 }
+
+// readerOf returns the client that receives reply r, with its command and the answer.
+func readerOf(r *trace.Record) Party { return Party{Node: r.Node, Value: r.Value, Answer: r.VValue} }
 
 // lastConfirmedWrite returns the last write of a key, in the order of execution, that was answered
 // before a read was issued. It returns nil if there is none.

@@ -9,5 +9,6 @@ func (j *Judge) checkValidity(i int, r *trace.Record) {
 	if !j.markApplicable(propValidity) || j.commands.get(r.Value) != nil || j.isNoOp(r.Value) {
 		return
 	}
-	j.addViolation(propValidity, i, -1, "nobody proposed ", r.Value, ", and ", r.Node, " has it")
+	j.addViolation(propValidity, i, -1,
+		Finding{Kind: NeverProposed, Second: Party{Node: r.Node, Value: r.Value}})
 }

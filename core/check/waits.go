@@ -80,7 +80,7 @@ func (j *Judge) Blocked(timeouts int) Result {
 		}
 	}
 	r.Event = int(w.startEvent)
-	r.Detail = j.formatResultDetail(w.node, " has waited for ", j.now-w.since, " µs")
+	r.Detail = nodeText(j.traceLog, w.node) + numberText(" has waited for ", j.now-w.since) + " µs"
 	if j.clusterIdle || j.waitingNodes.blockedForever ||
 		j.now-w.since >= int64(timeouts)*j.cfg.TimeoutHi {
 		r.Status = Holds

@@ -219,7 +219,8 @@ func TestLabelsUseTheSelectedNotation(t *testing.T) {
 
 func TestBatchLabelShowsOneValueAndCountsTheRest(t *testing.T) {
 	s := newTrace("S1", "S2")
-	batch := s.send(0, 1, accept, s.value("e725"), s.withNote("5 slots"))
+	batch := s.send(0, 1, accept, s.value("e725"))
+	s.Log.Records[batch].Note = s.Log.Names.OfFact(trace.Fact{Kind: trace.Batch, Amount: 5})
 	require.Equal(t, "accept(e725 and 4 more)", string(AppendLabel(nil, s.Log, nil, batch)))
 }
 

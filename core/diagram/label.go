@@ -1,7 +1,6 @@
 package diagram
 
 import (
-	"bytes"
 	"strconv"
 	"unicode/utf8"
 
@@ -148,13 +147,11 @@ func appendFieldSeparator(dst []byte, n int) []byte {
 }
 
 // appendValueField appends the value of r. If the message carried a batch of values, the record
-// holds only the first, and its Note field has a text such as "5 slots". The label then ends in
-// "and 4 more".
+// holds only the first, and the label ends in words such as "and 4 more".
 func appendValueField(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	dst = append(dst, log.Names.Bytes(r.Value)...)
-	count, batch := bytes.CutSuffix(log.Names.Bytes(r.Note), []byte(" slots"))
-	if n, _ := strconv.Atoi(string(count)); batch && n > 1 && r.Value != 0 {
-		dst = append(strconv.AppendInt(append(dst, " and "...), int64(n-1), 10), " more"...)
+	if f := log.Fact(r); f.Kind == trace.Batch && f.Amount > 1 && r.Value != 0 {
+		dst = append(strconv.AppendInt(append(dst, " and "...), f.Amount-1, 10), " more"...)
 	}
 	return dst
 }

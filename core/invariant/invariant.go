@@ -47,7 +47,14 @@ type Checker struct {
 	singleReplica   bool         // only one replica is observed; see Isolate
 	maxExecutedSlot paxos.Slot   // the highest slot that any replica has returned for execution
 	actor           paxos.NodeID // the node whose event is being checked
-	violation       string
+	breach          *Breach      // the first violation, until it is taken
+}
+
+// A Breach is the violation of an invariant.
+type Breach struct {
+	Invariant string       // one of the names in the package's comment
+	Node      paxos.NodeID // NoNode for a disk that is in no configuration, and whose replica has not run
+	Problem   string       // for people only: what the node does wrong, as a clause without its subject
 }
 
 // New returns a Checker for a cluster that has not started. g must be valid.
@@ -65,9 +72,22 @@ func New(g *paxos.Genesis) *Checker {
 // Violation returns the description only once, and otherwise returns "". The Checker stops after
 // the first violation, because its own history is unreliable from then on.
 func (c *Checker) Violation() string {
-	text := c.violation
-	c.violation = ""
-	return text
+	b := c.TakeBreach()
+	if b == nil {
+		return ""
+	}
+	subject := "node " + strconv.Itoa(int(b.Node))
+	if b.Node == paxos.NoNode {
+		subject = "some node"
+	}
+	return subject + " " + b.Problem + ` (invariant "` + b.Invariant + `")`
+}
+
+// TakeBreach is like Violation, but returns the violation's parts, or nil.
+func (c *Checker) TakeBreach() *Breach {
+	b := c.breach
+	c.breach = nil
+	return b
 }
 
 // fail records that c.actor has violated the named invariant. s is the affected slot, or 0 if there
@@ -79,12 +99,8 @@ func (c *Checker) fail(name string, s paxos.Slot, problem string) {
 	if s != 0 {
 		problem += " in slot " + strconv.FormatUint(uint64(s), 10)
 	}
-	subject := "node " + strconv.Itoa(int(c.actor))
-	if c.actor == paxos.NoNode { // the disk is in no configuration, and its replica has not run yet
-		subject = "some node"
-	}
 	c.enabled = false
-	c.violation = subject + " " + problem + ` (invariant "` + name + `")`
+	c.breach = &Breach{Invariant: name, Node: c.actor, Problem: problem}
 }
 
 // replicaUnlessStopped returns the Checker's state for a disk, or nil if the Checker has stopped.
@@ -338,7 +354,7 @@ func (c *Checker) checkReads(d *replicaState, done *paxos.Confirmed) {
 			continue
 		}
 		if done.Index < d.pendingReads[n].minIndex {
-			c.fail("read", done.Index+1, "confirms a read that misses what was executed earlier")
+			c.fail("read", done.Index+1, "is about to answer a read, although it has missed the entry")
 		}
 		c.checkReadQuorums(d, &d.pendingReads[n], done.Index, done.Until != paxos.Never)
 	}

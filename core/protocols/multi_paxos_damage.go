@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
 )
 
 // By default, a server starts from a damaged disk as a real node does. It can
@@ -165,7 +165,7 @@ func (m *multiPaxosServer) beginRepair(l *damagedLog, out *sim.Out) {
 
 // noteRestoredPrefix traces the chosen prefix, because no-ops from a snapshot leave no other event.
 func (m *multiPaxosServer) noteRestoredPrefix(out *sim.Out) {
-	out.Note("has its log up to slot "+strconv.FormatUint(uint64(m.replica.Prefix()), 10), 0)
+	out.Fact(trace.Fact{Kind: trace.LogRestored, Amount: int64(m.replica.Prefix())})
 }
 
 func (l *damagedLog) lastSlot() paxos.Slot {
@@ -187,7 +187,7 @@ func (m *multiPaxosServer) continueRepair(out *sim.Out) {
 	case m.writeSnapshot(r.newSegment, out):
 		m.repair = nil
 		m.noteRestoredPrefix(out)
-		out.Note("has repaired its disk", 0)
+		out.Fact(trace.Fact{Kind: trace.DiskRepaired})
 	}
 }
 
@@ -230,7 +230,7 @@ func (m *multiPaxosServer) replayVotesOfDamagedLog(out *sim.Out) {
 		func(s, t paxos.Slot) int { return cmp.Compare(l.slots[s].ballot, l.slots[t].ballot) })
 	for _, s := range lost {
 		m.replaySlot(paxos.Unreadable, s, l.slots[s], out)
-		out.Note("has lost its vote in slot "+strconv.FormatUint(uint64(s), 10), 0)
+		out.Fact(trace.Fact{Kind: trace.VoteLost, Amount: int64(s)})
 	}
 }
 

@@ -3,7 +3,6 @@ package protocols
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/sim"
@@ -320,10 +319,8 @@ func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
 
 // reportViolation adds a note to the trace if this server has just violated an invariant.
 func (m *multiPaxosServer) reportViolation(out *sim.Out) {
-	if text := m.invariantChecker.Violation(); text != "" {
-		// Drop the words "node N", because the trace shows the server under its own name.
-		problem := strings.SplitN(text, " ", 3)[2]
-		out.Note(sim.Violates, m.runConfig.Log.Names.Of(problem))
+	if b := m.invariantChecker.TakeBreach(); b != nil {
+		out.BreakInvariant(b.Invariant, b.Problem)
 	}
 }
 

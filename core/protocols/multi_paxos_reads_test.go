@@ -57,7 +57,7 @@ at 380ms C2 sends get(k) to S3
 
 	r := run(text + "at 410ms heal\nC2 sends put(k,3) to S1\npartition S1 S2 | S3\n" +
 		"at 480ms C2 sends get(k) to S3\n")
-	require.True(t, r.IsOf("57dc64bd70a58e91"), "the hash must stay that of release 0.9")
+	require.True(t, r.IsOf("8de7c6f3ccfde6a5"), "the events must stay those of release 0.9")
 }
 
 func TestLostWriteExcusesNoStaleReadAndChangesNoOtherTrace(t *testing.T) {
@@ -88,10 +88,10 @@ at 300ms C1 sends get(k) to S3
 
 	// Release 0.10 already found the later violation in each of these runs.
 	for hash, steps := range map[string]string{
-		"6801f8ed3130db44": "at 400ms C1 sends put(j,1) to S1\nat 500ms C1 sends get(j) to S3\n",
-		"dd3ef853fcf07d81": "at 400ms cut S1 -> C1\nC1 sends put(j,1) to S1\n" +
+		"a98cbc2b2b6bb0b3": "at 400ms C1 sends put(j,1) to S1\nat 500ms C1 sends get(j) to S3\n",
+		"101a77ee07811496": "at 400ms cut S1 -> C1\nC1 sends put(j,1) to S1\n" +
 			"at 500ms C2 sends get(j) to S1\nat 600ms C2 sends get(j) to S3\n",
 	} {
-		require.True(t, run(text+steps).IsOf(hash), "the hash must stay that of release 0.10")
+		require.True(t, run(text+steps).IsOf(hash), "the events must stay those of release 0.10")
 	}
 }

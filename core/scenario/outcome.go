@@ -154,6 +154,9 @@ func (r *Run) evalPropertyClaim(c *syntax.CheckIs) (met, vacuous bool, detail st
 		wanted = check.Breaks
 	}
 	detail = res.Status.String()
+	if res.Status == check.Breaks {
+		detail = "violated"
+	}
 	if res.Detail != "" {
 		detail += ": " + res.Detail
 	}

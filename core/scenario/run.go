@@ -345,7 +345,7 @@ func (r *Run) recordDeferredStaleRead() {
 func (r *Run) appendViolationRecord(v *check.Violation) {
 	rec := trace.New(trace.Violation, trace.NoNode)
 	rec.Note = r.Log.Names.Of(v.Name)
-	rec.Value = r.Log.Names.Of(v.Detail)
+	rec.Value = r.Log.Names.Of(v.Finding.Describe(r.Log, nil))
 	if v.Event >= 0 {
 		rec.Node = r.Log.Records[v.Event].Node
 		rec.Cause = uint32(v.Event + 1)

@@ -164,8 +164,7 @@ func (r *Run) selectorForMessage(event int, id uint32) string {
 func (r *Run) nodeHadDiskBackup(event int, n trace.Node) bool {
 	for i := range r.Log.Records[:min(event+1, len(r.Log.Records))] {
 		rec := &r.Log.Records[i]
-		if rec.Kind == trace.Note && rec.Node == n &&
-			string(r.Log.Names.Bytes(rec.Note)) == sim.Copied {
+		if rec.Node == n && r.Log.Fact(rec).Kind == trace.DiskCopied {
 			return true
 		}
 	}

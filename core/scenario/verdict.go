@@ -132,11 +132,9 @@ func (r *Run) Warnings() Errors { return r.warnings }
 // Hash returns the hash of the trace.
 func (r *Run) Hash() uint64 { return r.Log.Hash() }
 
-// IsOf reports whether digits, the hash prefix from a link, matches the trace of this run. It also
-// accepts the hash in links from release 0.1, which includes the line numbers of the text.
+// IsOf reports whether digits, the hash prefix from a link, matches the trace of this run.
 func (r *Run) IsOf(digits string) bool {
-	return digits != "" && (strings.HasPrefix(formatHash(r.Log.Hash()), digits) ||
-		strings.HasPrefix(formatHash(r.Log.PlacedHash()), digits))
+	return digits != "" && strings.HasPrefix(formatHash(r.Log.Hash()), digits)
 }
 
 // metricSamples collects the values of one metric over the runs of a `case` block.

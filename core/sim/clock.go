@@ -1,6 +1,6 @@
 package sim
 
-import "strconv"
+import "github.com/synodlab/synod/core/trace"
 
 // clock is the local clock of one node. It shows the simulation's global time until SetRate or Jump
 // changes it. The node's timers use this clock, but the built-in failure detectors use the global
@@ -50,7 +50,7 @@ func (w *World) SetRate(n Node, percent int) (refusal string) {
 		ratePercent:    int32(percent),
 		skewed:         true,
 	}
-	w.annotateTraceWithText("clock runs at "+strconv.Itoa(percent)+"%", n)
+	w.traceFact(n, trace.Fact{Kind: trace.ClockRate, Amount: int64(percent)})
 	w.rescheduleTimers(n)
 	return ""
 }
@@ -61,12 +61,7 @@ func (w *World) Jump(n Node, by Micros) (refusal string) {
 	c.localBaseTime = max(c.localTime(w.Now)+by, 0)
 	c.globalBaseTime = w.Now
 	c.skewed = true
-	word := "clock jumps "
-	if by < 0 {
-		word = "clock jumps back "
-		by = -by
-	}
-	w.annotateTraceWithText(word+strconv.Itoa(int(by))+"us", n)
+	w.traceFact(n, trace.Fact{Kind: trace.ClockJump, Amount: int64(by)})
 	w.rescheduleTimers(n)
 	return ""
 }

@@ -1,16 +1,9 @@
 package sim
 
-import (
-	"strconv"
-
-	"github.com/synodlab/synod/core/trace"
-)
+import "github.com/synodlab/synod/core/trace"
 
 // This file implements disk faults: writes interrupted by a crash, disks that are slow, stall, lie
 // or corrupt records, and disks restored from an old backup.
-
-// Copied is the text of the trace record that World.Backup adds.
-const Copied = "disk is copied"
 
 // Tear says at which point a crash interrupts the writing of a record.
 type Tear uint8
@@ -66,7 +59,7 @@ func (w *World) crashAtWrite(n Node, tear Tear, i int) {
 	// waiting for the disk.
 	w.traceDurableVotes(n, d.durableLSN)
 	if tear == TearWithin {
-		w.annotateTraceWithText("torn record", n)
+		w.traceFact(n, trace.Fact{Kind: trace.TornWrite})
 	}
 	w.crashNode(n)
 }
@@ -171,8 +164,7 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 	if nd.disk.durableLSN > before {
 		w.traceDurableVotes(n, nd.disk.durableLSN)
 	}
-	w.annotateTraceWithText(
-		"disk keeps "+strconv.Itoa(count)+" of "+strconv.Itoa(len(kept))+" records", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskKeeps, Amount: int64(count), Total: int64(len(kept))})
 	w.crashNode(n)
 	w.countEvent()
 	return ""
@@ -208,8 +200,7 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 		return "the disk has no such record"
 	}
 
-	w.annotateTraceWithText(
-		"disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskCorrupts, Amount: int64(count), Total: int64(i)})
 	w.countEvent()
 	return ""
 }
@@ -240,7 +231,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 		return "the disk holds no record stream"
 	}
 	nd.disk.truncate(count)
-	w.annotateTraceWithText("disk forgets "+strconv.Itoa(count)+" records", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskForgets, Amount: int64(count)})
 	return ""
 }
 
@@ -248,7 +239,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 // from now. If sync is 0, writes complete immediately. Otherwise they complete on their own only
 // while automatic delivery is turned on (see Arm and Rest).
 func (w *World) SetSync(n Node, sync Micros) (refusal string) {
-	w.annotateTraceWithText("disk sync "+strconv.FormatInt(int64(sync), 10)+"us", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskSync, Amount: int64(sync)})
 	w.setSyncDelay(n, sync, false)
 	return ""
 }
@@ -259,7 +250,7 @@ func (w *World) Stall(n Node) (refusal string) {
 	if w.nodes[n].diskStalled {
 		return "the disk is already stalled"
 	}
-	w.annotateTraceWithText("disk stalls", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskStalls})
 	w.setSyncDelay(n, w.nodes[n].syncDelay, true)
 	return ""
 }
@@ -289,7 +280,7 @@ func (w *World) Lie(n Node) (refusal string) {
 	}
 	truth := d.diskImage.clone()
 	d.imageAfterCrash = &truth
-	w.annotateTraceWithText("disk lies", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskLies})
 	w.countEvent()
 	return ""
 }
@@ -298,7 +289,7 @@ func (w *World) Lie(n Node) (refusal string) {
 // durable, and its speed returns to Settings.Sync.
 func (w *World) Behave(n Node) (refusal string) {
 	w.nodes[n].disk.imageAfterCrash = nil
-	w.annotateTraceWithText("disk behaves", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskBehaves})
 	w.setSyncDelay(n, w.settings.Sync, false)
 	return ""
 }
@@ -313,7 +304,7 @@ func (w *World) Backup(n Node) (refusal string) {
 	}
 	copied := from.clone()
 	d.backup = &copied
-	w.annotateTraceWithText(Copied, n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskCopied})
 	w.countEvent()
 	return ""
 }
@@ -336,6 +327,6 @@ func (w *World) Restore(n Node) (refusal string) {
 		truth := nd.disk.backup.clone()
 		nd.disk.imageAfterCrash = &truth
 	}
-	w.annotateTraceWithText("disk is the backup", n)
+	w.traceFact(n, trace.Fact{Kind: trace.DiskRestored})
 	return ""
 }

@@ -14,7 +14,6 @@ const (
 	Commits  = trace.Commits
 	Aborts   = trace.Aborts
 	Alarm    = trace.Alarm
-	Violates = trace.Violates
 )
 
 func (o *Out) emitTraceRecord(r Record) {
@@ -141,5 +140,22 @@ func (o *Out) Note(word string, v Value) {
 	r := trace.New(trace.Note, NoNode)
 	r.Note = o.internedNames.Of(word)
 	r.Value = v
+	o.emitTraceRecord(r)
+}
+
+// Fact records an event that programs need to recognize, and that has numbers of its own.
+func (o *Out) Fact(f trace.Fact) {
+	r := trace.New(trace.Note, NoNode)
+	r.Note = o.internedNames.OfFact(f)
+	o.emitTraceRecord(r)
+}
+
+// BreakInvariant records that the node violates the named invariant. problem says how, as a clause
+// whose subject is the node.
+func (o *Out) BreakInvariant(name, problem string) {
+	r := trace.New(trace.Note, NoNode)
+	r.Note = o.internedNames.Of(trace.Violates)
+	r.Value = o.internedNames.Of(problem)
+	r.VValue = o.internedNames.Of(name)
 	o.emitTraceRecord(r)
 }

@@ -40,7 +40,9 @@ func (w *World) Calm() {
 		w.links[i].lossRate = 0
 		w.links[i].duplicationRate = 0
 	}
-	w.annotateTraceWithText("calm", trace.NoNode)
+	r := trace.New(trace.Note, trace.NoNode)
+	r.Note = w.Log.Names.Of("calm")
+	w.addTraceRecord(r)
 }
 
 // SetReorder lets messages overtake each other from -> to.

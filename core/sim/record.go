@@ -98,12 +98,10 @@ func (w *World) annotateNodeInTrace(n annotationKind, at Node) int {
 	return w.addTraceRecord(r)
 }
 
-// annotateTraceWithText adds a trace record that describes an event at node n with an arbitrary
-// text.
-func (w *World) annotateTraceWithText(text string, n Node) int {
+func (w *World) traceFact(n Node, f trace.Fact) {
 	r := trace.New(trace.Note, n)
-	r.Note = w.Log.Names.Of(text)
-	return w.addTraceRecord(r)
+	r.Note = w.Log.Names.OfFact(f)
+	w.addTraceRecord(r)
 }
 
 func (w *World) annotateLinkInTrace(n annotationKind, from, to Node) {

@@ -10,17 +10,17 @@ const maxShownCommands = 16
 //
 //	{"event":3,"at":1000,"node":"S1","kind":"send","id":1,"from":"S1","to":"S2",
 //	 "message":"accept","ballot":1,"vballot":0,"slot":1,"value":"m1","vvalue":"m0",
-//	 "state":"m1 m2","note":"…","cause":2,"line":7}
+//	 "state":"m1 m2","note":"…","fact":"disk-keeps","amount":1,"total":3,"cause":2,"line":7}
 func (l *Log) AppendJSON(dst []byte, i int) []byte {
-	line := int64(l.Records[i].Line)
-	dst = appendNumberField(l.appendEventJSON(dst, i), `,"line":`, line, line != 0)
+	r := &l.Records[i]
+	dst = l.appendEventJSON(dst, i, r, l.Fact(r))
+	dst = appendNumberField(dst, `,"line":`, int64(r.Line), r.Line != 0)
 	return append(dst, '}', '\n')
 }
 
-// appendEventJSON appends the JSON of record i without its "line" field and closing brace. It runs
+// appendEventJSON appends the JSON of event i without its "line" field and closing brace. It runs
 // for every event that is hashed, so it appends constant keys, which is faster than a JSONWriter.
-func (l *Log) appendEventJSON(dst []byte, i int) []byte {
-	r := &l.Records[i]
+func (l *Log) appendEventJSON(dst []byte, i int, r *Record, fact Fact) []byte {
 	dst = append(dst, `{"event":`...)
 	dst = strconv.AppendInt(dst, int64(i), 10)
 	dst = append(dst, `,"at":`...)
@@ -49,12 +49,20 @@ func (l *Log) appendEventJSON(dst []byte, i int) []byte {
 		dst = AppendString(dst, l.StateText(r.State))
 	}
 	dst = l.appendTextField(dst, `,"note":`, r.Note)
+	if fact.Kind != NoFact {
+		dst = AppendString(append(dst, `,"fact":`...), factKindNames[fact.Kind])
+		dst = appendNumberField(dst, `,"amount":`, fact.Amount, fact.Amount != 0)
+		dst = appendNumberField(dst, `,"total":`, fact.Total, fact.Total != 0)
+	}
 	return appendNumberField(dst, `,"cause":`, int64(r.Cause)-1, r.Cause != 0)
 }
 
 // StateText returns the commands of h in order, separated by spaces. In a long sequence, the
 // earliest commands are replaced by their count.
-func (l *Log) StateText(h History) string {
+func (l *Log) StateText(h History) string { return l.StateTextWith(h, nil) }
+
+// StateTextWith is like StateText, but passes each command through shorten, unless that is nil.
+func (l *Log) StateTextWith(h History, shorten func(string) string) string {
 	var buf [maxShownCommands]Value
 	n := int(l.Histories.Len(h))
 	shown := buf[:min(n, maxShownCommands)]
@@ -69,30 +77,34 @@ func (l *Log) StateText(h History) string {
 		if i > 0 {
 			text = append(text, ' ')
 		}
-		text = append(text, l.Names.Bytes(v)...)
+		if shorten == nil {
+			text = append(text, l.Names.Bytes(v)...)
+		} else {
+			text = append(text, shorten(l.Names.Text(v))...)
+		}
 	}
 	return string(text)
 }
 
-// Hash returns the FNV-1a hash of the run. It covers every line of AppendJSON without the "line"
-// field, so that editing a scenario's comments or titles does not change the hash.
+// Hash returns a hash of what happened in the run. It is the FNV-1a hash of the lines of AppendJSON
+// without the following fields, so that neither a rewording nor a new comment changes it:
+//
+//   - "line";
+//   - the "note" of a fact, and that of a Note without a node;
+//   - the "value" of a Violation, and that of the notes Violates and Alarm.
 func (l *Log) Hash() uint64 {
 	h := NewHash()
 	var line []byte
-	for i := range l.Records {
-		line = append(l.appendEventJSON(line[:0], i), '}', '\n')
-		h.Write(line)
-	}
-	return uint64(h)
-}
-
-// PlacedHash is like Hash, but includes the "line" fields. Links created by release 0.1 contain
-// this hash.
-func (l *Log) PlacedHash() uint64 {
-	h := NewHash()
-	var line []byte
-	for i := range l.Records {
-		line = l.AppendJSON(line[:0], i)
+	for i, r := range l.Records {
+		fact := l.Fact(&r)
+		note := l.Names.Bytes(r.Note)
+		switch {
+		case fact.Kind != NoFact, r.Kind == Note && r.Node == NoNode:
+			r.Note = 0
+		case r.Kind == Violation, r.Kind == Note && (string(note) == Violates || string(note) == Alarm):
+			r.Value = 0
+		}
+		line = append(l.appendEventJSON(line[:0], i, &r, fact), '}', '\n')
 		h.Write(line)
 	}
 	return uint64(h)

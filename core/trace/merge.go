@@ -86,6 +86,7 @@ func (r *Reader) Tell(x Record, node, from, to, message, value string) {
 		acceptedBallot: x.VBallot,
 		slot:           x.Slot,
 		note:           r.Log.Names.Bytes(x.Note),
+		fact:           r.Log.Names.factByText[x.Note],
 		round:          NoNumber,
 		slotCount:      1,
 	})
@@ -513,6 +514,9 @@ func (r *Reader) Forget(span int64) int {
 
 // reinternRecord renumbers the texts and the state of x from the old log to r.Log.
 func (r *Reader) reinternRecord(old *Log, x *Record) {
+	if fact := old.Fact(x); fact.Kind != NoFact {
+		r.Log.Names.OfFact(fact)
+	}
 	for _, v := range [...]*Value{&x.Value, &x.VValue, &x.Note} {
 		*v = r.Log.Names.OfBytes(old.Names.Bytes(*v))
 	}

@@ -10,6 +10,7 @@ type Names struct {
 	textBuf    []byte
 	endOffsets []uint32
 	idByText   map[string]Value
+	factByText map[Value]Fact // see OfFact
 }
 
 // Of returns the number of text, giving it one if it is new. The empty text is 0.
@@ -50,6 +51,7 @@ func (n *Names) reset() {
 	n.textBuf = n.textBuf[:0]
 	n.endOffsets = n.endOffsets[:0]
 	clear(n.idByText)
+	clear(n.factByText)
 }
 
 // Find returns the number of text and whether it has one.

@@ -1,7 +1,7 @@
 package trace
 
-// The texts of Note records that the checks and diagrams interpret. Any other text is only
-// displayed.
+// The keywords of Note records that the checks and diagrams interpret. They are names in the format
+// of a trace, and never change. Any other text stands for a [Fact], or is only displayed.
 const (
 	Proposes = "proposes" // client Node issues Value, or a user gives it to proposer Node
 	Resends  = "resends"  // client Node sends Value again
@@ -15,7 +15,7 @@ const (
 	Commits  = "commits"  // Node commits transaction Value
 	Aborts   = "aborts"   // Node aborts transaction Value
 	Alarm    = "alarm"    // Node saw two claims that cannot both be right
-	Violates = "violates" // Node breaks an invariant of the replica; Value says how
+	Violates = "violates" // Node breaks the replica's invariant VValue; Value says how
 	Pauses   = "pauses"   // Node is paused and handles no inputs
 	Resumes  = "resumes"  // Node resumes after a pause
 	Wiped    = "wiped"    // Node's disk is empty from now on

@@ -18,6 +18,7 @@ type jsonEvent struct {
 	messageID, causeSeq, sourceLine     int64
 	ballot, acceptedBallot, slot, round int64
 	slotCount, samplingInterval         int64
+	fact                                Fact
 }
 
 // parse parses one line, ignoring unknown fields. It reports whether the line is a valid JSON
@@ -93,6 +94,12 @@ func (e *jsonEvent) setField(key string, value []byte) bool {
 		e.history = value
 	case "note":
 		e.note = value
+	case "fact":
+		e.fact.Kind = parseFactKind(value)
+	case "amount":
+		e.fact.Amount = parseInteger(value, 0)
+	case "total":
+		e.fact.Total = parseInteger(value, 0)
 	case "id":
 		e.messageID = parseInteger(value, 0)
 	case "cause":

@@ -160,11 +160,23 @@ func (r *Reader) recordFromJSON(l *jsonEvent) Record {
 	x.Line = uint32(l.sourceLine)
 	x.Value = names.OfBytes(l.value)
 	x.VValue = names.OfBytes(l.acceptedValue)
-	x.Note = names.OfBytes(l.note)
+	x.Note = r.internNote(l)
 	x.State = r.internCommandHistory(l.history)
 	x.From, x.To = r.internNode(l.from), r.internNode(l.to)
 	x.Type = r.internMessageKind(l.messageKind)
 	return x
+}
+
+// internNote returns the note of a line. A fact gets today's words, whichever the line has.
+func (r *Reader) internNote(l *jsonEvent) Value {
+	fact := l.fact
+	if fact.Kind == NoFact {
+		fact = factOfStoredNote(l.note)
+	}
+	if fact.Kind == NoFact || len(l.node) == 0 {
+		return r.Log.Names.OfBytes(l.note)
+	}
+	return r.Log.Names.OfFact(fact)
 }
 
 // internNode returns the node with the given name, adding it to the log if it is new. It returns

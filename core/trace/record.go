@@ -10,10 +10,8 @@
 // commands.
 //
 // In a file, a log is one JSON object per line (see [Log.AppendJSON]). A [Reader] parses such
-// lines, and can also merge the event streams of several live nodes. The hash of a run is the
-// FNV-1a hash of those lines without their `,"line":N` fields, so that it can be verified with
-// other tools. Shared links contain this hash, so changing any text that a run records invalidates
-// them.
+// lines, and can also merge the event streams of several live nodes. Shared links contain [Log.Hash],
+// which covers what happened, but none of the sentences that describe it.
 package trace
 
 import "math"
@@ -45,7 +43,7 @@ const (
 	StepDown       // Node stops acting as leader or primary
 	Configure      // a configuration from Slot on; Ballot is its number, Value its members
 	Note           // anything else that a reader should see
-	Violation      // a check is violated here; Note is its name
+	Violation      // a check is violated here; Note is its name, and Value an explanation
 	numEventKinds
 )
 

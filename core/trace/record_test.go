@@ -47,15 +47,12 @@ func TestJSONLineDistinguishesZeroFromAbsent(t *testing.T) {
 func TestTraceHashIsFNV1aWithoutLineNumbers(t *testing.T) {
 	l := sampleLog()
 	l.Records[0].Line = 7
-	placed, h := fnv.New64a(), fnv.New64a()
+	h := fnv.New64a()
 	for i := range l.Records {
 		line := l.AppendJSON(nil, i)
-		placed.Write(line)
 		h.Write(bytes.Replace(line, []byte(`,"line":7`), nil, 1))
 	}
-	require.Equal(t, placed.Sum64(), l.PlacedHash())
 	require.Equal(t, h.Sum64(), l.Hash())
-	require.NotEqual(t, l.Hash(), l.PlacedHash())
 	l.Records[0].Line = 9
 	require.Equal(t, h.Sum64(), l.Hash())
 }
@@ -100,7 +97,7 @@ func TestAppendingToAWarmLogAllocatesNothing(t *testing.T) {
 // Templates may use only placeholders that name a field of a record. Any other placeholder would
 // appear literally in the sentence.
 func TestEveryEventKindHasAValidSentenceTemplate(t *testing.T) {
-	known := regexp.MustCompile(`\{(\*|node|from|to|message|ballot|vBallot|slot|value|state|note)` +
+	known := regexp.MustCompile(`\{(node|from|to|message|ballot|vBallot|slot|value|vValue|state|note)` +
 		`(\|[a-z ]+)?\}`)
 	all := slices.Collect(maps.Values(NoteSentences))
 	for k := Send; k <= Violation; k++ {

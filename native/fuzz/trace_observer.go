@@ -2,7 +2,6 @@ package fuzz
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/core/trace"
 )
@@ -68,7 +67,7 @@ type randomMessageFault struct {
 	duplicated    bool
 }
 
-// A traceNoteKind classifies a free-text annotation in the trace, such as one that reports a cut
+// A traceNoteKind classifies an annotation in the trace, such as one that reports a cut
 // link or a wiped disk.
 type traceNoteKind uint8
 
@@ -85,12 +84,7 @@ const (
 	ballotStartedNote
 	leaderDoubtedNote
 	recoveryDeadlineNote
-	unsyncedWritesKeptNote
-	tornWriteNote
-	diskSlowedNote
-	clockChangedNote
 	diskAlarmNote
-	diskRevivedNote
 )
 
 var traceNoteKindsByText = map[string]traceNoteKind{
@@ -105,28 +99,7 @@ var traceNoteKindsByText = map[string]traceNoteKind{
 	trace.Round:          ballotStartedNote,
 	trace.Doubts:         leaderDoubtedNote,
 	recoveryDeadlineText: recoveryDeadlineNote,
-	"torn record":        tornWriteNote,
-	"disk stalls":        diskSlowedNote,
-	"disk is the backup": diskRevivedNote,
 	trace.Alarm:          diskAlarmNote,
-}
-
-// traceNoteKindsByTextPrefix classifies the trace annotations that end in a number, by the text
-// before the number.
-var traceNoteKindsByTextPrefix = map[string]traceNoteKind{
-	"disk sync ":  diskSlowedNote,
-	"disk keeps ": unsyncedWritesKeptNote,
-	"clock ":      clockChangedNote,
-}
-
-// classifyTraceNote classifies the text of a trace annotation.
-func classifyTraceNote(text string) traceNoteKind {
-	for before, n := range traceNoteKindsByTextPrefix {
-		if strings.HasPrefix(text, before) {
-			return n
-		}
-	}
-	return traceNoteKindsByText[text]
 }
 
 func (o *traceObserver) resetForRun(log *trace.Log, m *Matrix) {
@@ -315,12 +288,12 @@ func (o *traceObserver) answeredCount() (n int) {
 	return n
 }
 
-// onAnnotation processes a free-text annotation in the trace. It counts the fault, or records the
+// onAnnotation processes an annotation in the trace. It counts the fault, or records the
 // change of state, that the annotation reports.
 func (o *traceObserver) onAnnotation(r *trace.Record) {
 	what, known := o.noteKindCache[r.Note]
 	if !known {
-		what = classifyTraceNote(o.log.Names.Text(r.Note))
+		what = traceNoteKindsByText[o.log.Names.Text(r.Note)]
 		o.noteKindCache[r.Note] = what
 	}
 
@@ -354,17 +327,25 @@ func (o *traceObserver) onAnnotation(r *trace.Record) {
 		o.faultCounts[Doubts]++
 	case recoveryDeadlineNote:
 		o.pastRecoveryDeadline = true
-	case unsyncedWritesKeptNote:
-		o.faultCounts[Kept]++
-	case tornWriteNote:
-		o.faultCounts[Torn]++
-	case diskSlowedNote:
-		o.faultCounts[SlowDisks]++
-	case clockChangedNote:
-		o.faultCounts[Drifts]++
-	case diskRevivedNote:
-		o.hasRevivedDisk = true
 	case diskAlarmNote:
 		o.faultCounts[Alarms]++
+	case unrecognizedNote:
+		o.onFact(o.log.Fact(r))
+	}
+}
+
+// onFact counts a fault of a disk or a clock.
+func (o *traceObserver) onFact(f trace.Fact) {
+	switch f.Kind {
+	case trace.DiskKeeps:
+		o.faultCounts[Kept]++
+	case trace.TornWrite:
+		o.faultCounts[Torn]++
+	case trace.DiskSync, trace.DiskStalls:
+		o.faultCounts[SlowDisks]++
+	case trace.ClockRate, trace.ClockJump:
+		o.faultCounts[Drifts]++
+	case trace.DiskRestored:
+		o.hasRevivedDisk = true
 	}
 }

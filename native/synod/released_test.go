@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -87,6 +88,7 @@ func TestScenarioAndTraceLinksOfEarlierReleasesStillOpen(t *testing.T) {
 		for l := range strings.FieldsSeq(readDocument(t, releasedFile(commit, "links.txt"))) {
 			out, log, code := run(t, "run", l)
 			require.Zero(t, code, out+log)
+			require.NotContains(t, log, "differs from the one in the link")
 		}
 		l := readDocument(t, releasedFile(commit, "trace-link.txt"))
 		lines, err := link.Decode(strings.Replace(l, "#t=", "#s=", 1))
@@ -102,7 +104,15 @@ func TestScenarioAndTraceLinksOfEarlierReleasesStillOpen(t *testing.T) {
 func TestPinReleaseWritesScenarioURLFixtures(t *testing.T) {
 	commit, links := testenv.Pinning(t), ""
 	for _, id := range []string{"K-15", "B-34", "B-44"} {
-		links += outputOf(t, "", "link", id)
+		// With its hash, the link lets every later release check that it shows the same run.
+		var verdict struct {
+			TraceHash string `json:"trace_hash"`
+		}
+		require.NoError(t, json.Unmarshal([]byte(outputOf(t, "", "run", "--json", id)), &verdict))
+		l, err := link.Parse(outputOf(t, "", "link", id))
+		require.NoError(t, err)
+		l.View.Hash = verdict.TraceHash[:8]
+		links += l.String() + "\n"
 	}
 	testenv.WriteFile(t, releasedFile(commit, "links.txt"), []byte(links))
 }

@@ -19,7 +19,7 @@ func TestScenarioLinkIsReadFromAnArgumentAFileOrStdin(t *testing.T) {
 	want, _, code := run(t, "show", link)
 	require.Zero(t, code)
 	for _, sent := range []string{
-		"https://example.org/synod/" + link + "&at=3&h=0123abcd.",
+		"https://example.org/synod/" + link + "&at=3&e=0123abcd.",
 		"See <https://example.org/synod/" + link[:60] + "\n" + link[60:] + ">",
 		"> https://example.org/" + strings.NewReplacer("#", "%23", "=", "%3D").Replace(link) + ")",
 	} {
@@ -65,9 +65,11 @@ func TestRunWarnsIfItsTraceDiffersFromTheHashInTheURL(t *testing.T) {
 	out, _, code := run(t, "run", "--json", link)
 	require.Zero(t, code)
 	_, hash, _ := strings.Cut(out, `"trace_hash":"`)
-	_, log, _ := run(t, "run", link+"&at=3&h="+hash[:8])
+	_, log, _ := run(t, "run", link+"&at=3&e="+hash[:8])
 	require.Empty(t, log)
-	_, log, code = run(t, "run", link+"&at=3&h=01234567")
+	_, log, _ = run(t, "run", link+"&at=3&h=01234567")
+	require.Empty(t, log, "the hash of release 0.13 covered the wording")
+	_, log, code = run(t, "run", link+"&at=3&e=01234567")
 	require.Zero(t, code)
 	require.Contains(t, log, "differs from the one in the link (trace 01234567,")
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// Release 0.12 wrote the links in the test data, and printed their hashes.
+// Release 0.12 wrote the links in the test data. The code of 0.13 computed their hashes, from runs
+// that had the trace hashes which 0.12 printed.
 func TestOldLinksKeepTheirRunsAlthoughTheDefaultsHaveChanged(t *testing.T) {
 	var pinned []struct {
 		Name, Link, Hash string

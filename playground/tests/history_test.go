@@ -105,7 +105,7 @@ func TestLinkWithADifferentTraceHashShowsAWarning(t *testing.T) {
 	p := open(t, desktop, "")
 	p.wait(textOf("#trace-hash"))
 	p.settle()
-	named := "&h=" + p.text("#trace-hash")[:8]
+	named := "&e=" + p.text("#trace-hash")[:8]
 	link := eval[string](p, `location.hash`)
 	require.Contains(t, link, named)
 
@@ -114,7 +114,7 @@ func TestLinkWithADifferentTraceHashShowsAWarning(t *testing.T) {
 	same.settle()
 	require.NotContains(t, eval[string](same, `String(window.said)`), "ran differently")
 	link, _, _ = strings.Cut(link, named)
-	other := open(t, desktop, fragment.Seal(link+"&h=0123abcd"))
+	other := open(t, desktop, fragment.Seal(link+"&e=0123abcd"))
 	other.awaitToast("ran differently when the link was made (trace 0123abcd, now " + named[3:])
 	other.settle()
 	require.Contains(t, eval[string](other, `location.hash`), named, "its own link is this run's")

@@ -83,7 +83,7 @@ func openSavedRun(t *testing.T, text string) *tab {
 
 // momentJS is an expression for the position and the hash of the trace, once the run has ended.
 const momentJS = `document.body.dataset.address === "current" &&
-	location.hash.match(/&at=.*&h=\w+/)?.[0]`
+	location.hash.match(/&at=.*&e=\w+/)?.[0]`
 
 func (p *tab) moment() string {
 	p.t.Helper()

@@ -105,7 +105,7 @@ func TestEachKindOfLinkGetsAPreviewImage(t *testing.T) {
 		"L-08&view=inspect-karp":       "Q1(",
 		"L-08&view=text-karpmessages":  "Q1(",
 		"L-08&view=text-newer":         "accept?(",
-		"L-08&h=00000000":              "ran differently",
+		"L-08&e=00000000":              "ran differently",
 		"T-12":                         "chosen-once",
 		"T-12&case=1":                  "to run its search",
 		"paxos":                        "Two copies of one account",

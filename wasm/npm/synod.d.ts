@@ -155,7 +155,10 @@ export interface Opened {
   control?: number;
   /** The panel and display options that the playground shows with the run. */
   view?: string;
-  /** The first digits of the run's `trace_hash` at the time the link was made. */
+  /**
+   * The first digits of the run's `trace_hash` at the time the link was made. It is absent for a
+   * link of release 0.13 or earlier.
+   */
   h?: string;
 }
 

@@ -17,14 +17,3 @@ func parseShareLink(n uint32) uint32 {
 	session.out = append(session.out[:0], a.String()...)
 	return 1
 }
-
-// linkMatchesTraceHash reports whether a link was made from the open run. The input is the link's
-// `h` option, which holds the first digits of a trace hash.
-//
-//go:wasmexport madeof
-func linkMatchesTraceHash(n uint32) uint32 {
-	if session.simulation != nil && session.simulation.IsOf(inputText(n)) {
-		return 1
-	}
-	return 0
-}

@@ -219,7 +219,7 @@ func (r *recordingConverter) addMessageEvents(m *paxos.Message, sent, arrived in
 	x := newTraceEvent(trace.Send, sent, m.Ballot, m.Span.Lo)
 	x.Message = r.lastMessageID
 	if n := len(m.Entries); n > 1 {
-		x.Note = session.externalTrace.Log.Names.Of(strconv.Itoa(n) + " slots")
+		x.Note = session.externalTrace.Log.Names.OfFact(trace.Fact{Kind: trace.Batch, Amount: int64(n)})
 	}
 	from, to := nodeName(m.From), nodeName(m.To)
 	session.externalTrace.Tell(x, from, from, to, m.Kind.String(), value)

@@ -4,7 +4,7 @@
 //
 // To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
-//	#s=VERSION.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
+//	#s=VERSION.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&e=HASH][&c=CHECKSUM]
 //
 // TEXT is the scenario, compressed with raw deflate. VERSION is 1 or 2, and package link explains
 // the difference. The other fields have these meanings:
@@ -52,7 +52,7 @@ var (
 	ErrBase64     = errors.New("link: damaged; expected base64url without padding")
 	ErrTooLong    = errors.New("link: the text is too long; expected at most 262144 bytes")
 	ErrView       = errors.New(
-		"link: the view cannot be read; expected at=EVENT run=N case=N control=N view=NAME h=8 hex digits")
+		"link: the view cannot be read; expected at=EVENT run=N case=N control=N view=NAME e=8 hex digits")
 	ErrSeveral = errors.New("link: the text contains several links; expected only one")
 	ErrDamaged = errors.New(
 		"link: damaged or incomplete; its checksum (c= and 8 hex digits) is missing or does not match")
@@ -312,7 +312,7 @@ func isFieldContinuation(fields, text string, newLine bool) (more, clear bool) {
 		return true, newLine
 	}
 	word = strings.TrimRight(word, ".,;:!?)>")
-	if key == "h" || key == "c" {
+	if key == "e" || key == "h" || key == "c" {
 		return (newLine || key == "c") && containsOnlyChars(word, digits+"abcdef") &&
 			len(value)+len(word) <= traceHashDigits, true
 	}

@@ -21,7 +21,7 @@ type View struct {
 	Hash       string // the first 8 hex digits of the trace hash; may be empty
 }
 
-// parseViewFields parses fields such as `at=57`, `run=2` and `h=0123abcd`. They may come in any
+// parseViewFields parses fields such as `at=57`, `run=2` and `e=0123abcd`. They may come in any
 // order, but each at most once.
 func parseViewFields(fields []string) (View, error) {
 	var v View
@@ -54,10 +54,11 @@ func (v *View) setField(key, value string) bool {
 	case "view":
 		v.Name = value
 		return len(value) <= 64 && containsOnlyChars(value, letters+digits+"-_")
-	case "h":
+	case "e":
 		v.Hash = value
 		return len(value) == traceHashDigits && containsOnlyChars(value, digits+"abcdef")
 	}
+	// This also ignores `h`, the hash in links of release 0.13 and earlier, which covered sentences.
 	return containsOnlyChars(key, letters) && !strings.Contains(value, "=") && !isMistypedKey(key)
 }
 
@@ -86,7 +87,7 @@ func parseCount(value string, n *int) bool {
 	return err == nil && containsOnlyChars(value, digits)
 }
 
-// String returns the fields that are set, in the form `&at=…&run=…&case=…&control=…&view=…&h=…`.
+// String returns the fields that are set, in the form `&at=…&run=…&case=…&control=…&view=…&e=…`.
 func (v View) String() string {
 	var b strings.Builder
 	add := func(key, value string) { b.WriteString("&" + key + "=" + value) }
@@ -106,7 +107,7 @@ func (v View) String() string {
 		add("view", v.Name)
 	}
 	if v.Hash != "" {
-		add("h", v.Hash)
+		add("e", v.Hash)
 	}
 	return b.String()
 }

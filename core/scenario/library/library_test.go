@@ -214,11 +214,12 @@ func TestPrefixViolationIsReportedForBothClientsOfDivergedServers(t *testing.T) 
 	var shown []string
 	for _, rec := range log.Records {
 		if rec.Kind == trace.Violation && log.Names.Text(rec.Note) == "prefix" {
-			shown = append(shown, log.Names.Text(rec.Value))
+			reply := &log.Records[rec.Cause-1]
+			shown = append(shown, log.Nodes[reply.Node]+": "+log.StateText(reply.State))
 		}
 	}
-	require.Contains(t, shown, "C2 was shown m2, C2 is shown m1 m2")
-	require.Contains(t, shown, "C1 was shown m1, C1 is shown m2 m1")
+	require.Contains(t, shown, "C2: m1 m2")
+	require.Contains(t, shown, "C1: m2 m1")
 }
 
 func TestScenarioIDsAreUnique(t *testing.T) {

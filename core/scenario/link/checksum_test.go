@@ -124,7 +124,7 @@ func TestLinkWithoutAChecksumOpens(t *testing.T) {
 			"":                 {},
 			"&run=3":           {Run: 3},
 			"&at=-1&control=0": {HasAt: true, At: -1, HasControl: true},
-			"&at=12&run=34&case=5&view=text&h=0123abcd": {HasAt: true, At: 12, Run: 34, Case: 5,
+			"&at=12&run=34&case=5&view=text&e=0123abcd": {HasAt: true, At: 12, Run: 34, Case: 5,
 				Name: "text", Hash: "0123abcd"},
 		} {
 			got, err := Parse(packed + fields)

@@ -25,7 +25,7 @@ func wrapLines(text, end string, width int) string {
 }
 
 func TestLinkDecodesAfterBeingMangledByMailOrChat(t *testing.T) {
-	view := "&at=12&run=3&case=1&view=story&h=0123abcd"
+	view := "&at=12&run=3&case=1&view=story&e=0123abcd"
 	want := Link{sampleScenario,
 		View{HasAt: true, At: 12, Run: 3, Case: 1, Name: "story", Hash: "0123abcd"}}
 	whole := "https://example.org/synod/" + Encode(sampleScenario) + view
@@ -63,8 +63,16 @@ func TestLineWrappedLinkIgnoresTrailingText(t *testing.T) {
 	}
 }
 
+func TestHashOfAnEarlierReleaseIsIgnoredEvenIfItIsWrapped(t *testing.T) {
+	for _, hash := range []string{"&h=0123abcd", "&h=0123a\nbcd"} {
+		got, err := Parse(Encode(sampleScenario) + hash + "&at=12")
+		require.NoError(t, err, hash)
+		require.Equal(t, View{HasAt: true, At: 12}, got.View)
+	}
+}
+
 func TestSentenceAfterALinkIsIgnored(t *testing.T) {
-	view := "&at=12&h=0123abcd"
+	view := "&at=12&e=0123abcd"
 	for _, words := range []string{"a run that breaks", "add a node", "3 nodes fail", "bad"} {
 		got, err := Parse(Encode(sampleScenario) + view + "\n" + words)
 		require.NoError(t, err, words)
@@ -81,7 +89,7 @@ func TestSentenceAfterALinkIsIgnored(t *testing.T) {
 // A link that is truncated, or has an extra or changed character in its view, must open the same
 // run or be rejected.
 func TestDamagedLinkNeverOpensAnotherRun(t *testing.T) {
-	whole := Encode(sampleScenario) + "&at=12&run=34&case=5&h=0123abcd"
+	whole := Encode(sampleScenario) + "&at=12&run=34&case=5&e=0123abcd"
 	random := rand.New(rand.NewPCG(1, 2))
 	text := len(Encode(sampleScenario))
 	for i := range text {

@@ -3,12 +3,16 @@
 //
 // To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
-//	#s=VERSION.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
+//	#s=VERSION.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&e=HASH][&c=CHECKSUM]
 //
 // TEXT is the text as a raw deflate stream, in base64url without padding. Encoders compress
 // differently, so compare links after decoding them. Package address parses the other fields and
 // verifies the checksum. Use Link.String for links that people will share, because it adds a
 // checksum and Encode does not.
+//
+// HASH is the start of the hash of the run's events, with which a reader can tell that its run
+// differs. Up to release 0.13, links had `h` instead, which also covered the wording of the events.
+// A reader ignores the key that it does not know, so neither hash causes a false warning.
 //
 // In version 1, the protocol multi-paxos has the defaults of release 0.12, and in version 2 it has
 // those of a real node. Decoding adds the option defaults=0.12 to a text of version 1, which thus

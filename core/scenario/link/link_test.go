@@ -56,7 +56,7 @@ func TestLinkPreservesViewParameters(t *testing.T) {
 	l := Link{Text: "heal\n",
 		View: View{HasAt: true, At: 57, Run: 2, Case: 3, HasControl: true, Name: "ring",
 			Hash: "0123abcd"}}
-	require.Regexp(t, `^#s=2\.AggggA[\w-]+&at=57&run=2&case=3&control=0&view=ring&h=0123abcd`+
+	require.Regexp(t, `^#s=2\.AggggA[\w-]+&at=57&run=2&case=3&control=0&view=ring&e=0123abcd`+
 		`&c=[0-9a-f]{8}$`, l.String())
 	back, err := Parse("https://example.org/" + l.String())
 	require.NoError(t, err)
@@ -74,7 +74,7 @@ func TestInvalidViewParametersAreRefused(t *testing.T) {
 	for _, view := range []string{
 		"&", "&at=", "&at=x", "&at=-2", "&at=--1", "&at=+1", "&at=1&at=2",
 		"&case=0", "&case=a", "&control=-1", "&control=", "&run=0", "&run=1.5", "&view=",
-		"&view=<b>", "&h=0123abc", "&h=0123ABCD", "&at=1&run", "&at=1&", "&at=99999999999999999999",
+		"&view=<b>", "&e=0123abc", "&e=0123ABCD", "&at=1&run", "&at=1&", "&at=99999999999999999999",
 	} {
 		_, err := Parse(Encode("heal\n") + view)
 		require.ErrorIs(t, err, ErrView, view)
@@ -130,7 +130,7 @@ func TestIncompressibleTextFitsInALink(t *testing.T) {
 
 func FuzzLinkIsRefusedOrRoundTrips(f *testing.F) {
 	f.Add("#s=1.AwA", "heal\n")
-	f.Add(Encode("crash S1\n")+"&at=5&h=0123abcd", "")
+	f.Add(Encode("crash S1\n")+"&at=5&e=0123abcd", "")
 	f.Add("https://x/#s=1.%41", "\x00")
 	f.Fuzz(func(t *testing.T, link, text string) {
 		if l, err := Parse(link); err == nil {

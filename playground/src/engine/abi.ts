@@ -196,6 +196,15 @@ export interface ProtocolOption {
 /** The options of each protocol, by the protocol's name. */
 export type OptionTable = Record<string, ProtocolOption[]>;
 
+/** A note about a disk or a clock, whose text is only a description. */
+export interface Fact {
+  note: string;
+  /** The template of its sentence. */
+  sentence: string;
+  /** Whether the simulator caused it, rather than the protocol. */
+  injected: boolean;
+}
+
 /** A chapter of the language reference: example lines with explanations, and lists of words. */
 export interface Chapter {
   title: string;
@@ -294,8 +303,8 @@ export type Stream =
       records: ArrayBuffer;
       changes: ArrayBuffer;
       names: string[];
-      /** The explanation of each violation among the records, and the same in plain English. */
-      explanations: [string, string][];
+      /** The meaning of each note among the records that stands for a fact. */
+      facts: Fact[];
     }
   | {
       stream: "layout";

@@ -40,7 +40,7 @@ export enum Kind {
   Configure = 17,
   /** anything else that a reader should see */
   Note = 18,
-  /** a check is violated here; Note is its name */
+  /** a check is violated here; Note is its name, and Value an explanation */
   Violation = 19,
 }
 
@@ -70,7 +70,7 @@ export enum Note {
   Aborts = "aborts",
   /** Node saw two claims that cannot both be right */
   Alarm = "alarm",
-  /** Node breaks an invariant of the replica; Value says how */
+  /** Node breaks the replica's invariant VValue; Value says how */
   Violates = "violates",
   /** Node is paused and handles no inputs */
   Pauses = "pauses",
@@ -308,10 +308,8 @@ export const NOTE_SENTENCES: Readonly<Record<string, string>> = {
   "*": "{node} {note}[ {to}][ {value}][ with ballot {ballot}]",
   "alarm": "{node} raises an alarm[: {value}]",
   "answers again": "{node} responds again",
-  "clock *": "The clock of {node} {*}",
   "corrupts": "{message} from {from} to {to} is corrupted in transit",
   "cuts": "The link from {from} to {to} is cut",
-  "disk *": "The disk of {node} {*}",
   "doubts": "{node} gives up on its silent leader, {to}",
   "gives no answer any more": "{node} stops responding",
   "holds": "{message} from {from} to {to} is held back",
@@ -320,6 +318,7 @@ export const NOTE_SENTENCES: Readonly<Record<string, string>> = {
   "releases": "{message} from {from} to {to} is released",
   "round": "{node} starts ballot {ballot}",
   "settled": "{node} no longer waits[ for {value}]",
+  "violates": "{node} {value}[ (invariant “{vValue}”)]",
   "waits": "{node} waits[ for {value}]",
   "wiped": "{node} loses everything on its disk",
 };

@@ -175,11 +175,6 @@ export class Core {
     return this.ask("address", text);
   }
 
-  /** Whether the open run's trace hash begins with the given digits. */
-  isOf(hash: string): Promise<boolean> {
-    return this.ask("isOf", hash);
-  }
-
   /** Returns the completions at the cursor, given the text before and after it. */
   offers(typed: string, rest: string): Promise<Offers> {
     return this.ask("offers", typed, rest);

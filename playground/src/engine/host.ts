@@ -8,6 +8,7 @@ import type {
   CoreRequest,
   Describe,
   Exploration,
+  Fact,
   FeedUpdate,
   LayoutOptions,
   RunChoice,
@@ -249,9 +250,9 @@ export class Host {
     o.names += names.length;
     const { post } = this.env;
     const moved = [records, changes];
-    core.call("violations", from);
-    const explanations = core.json() as [string, string][];
-    const chunk = { from, replaces, records, changes, names, explanations };
+    core.call("facts", from);
+    const facts = core.json() as Fact[];
+    const chunk = { from, replaces, records, changes, names, facts };
     post({ stream: "chunk", run: o.run, ...chunk }, moved);
     if (o.events >= 2 * o.laidOut) this.sendLayout(core, o);
   }
@@ -407,9 +408,6 @@ export class Host {
     address(core, text: string) {
       if (core.call("address", core.input(text)) === 1) return { link: core.out() };
       return core.json();
-    },
-    isOf(core, hash: string) {
-      return core.call("madeof", core.input(hash)) === 1;
     },
     offers(core, typed: string, rest: string) {
       core.call("offers", core.input(`${typed}\0${rest}`));

@@ -26,7 +26,10 @@ export interface View {
   control?: number;
   /** The panel to show and, after a hyphen, the display options. See `formatDisplayOptions`. */
   view?: string;
-  /** The first 8 digits of the trace hash of the run from which the link was made. */
+  /**
+   * The first 8 digits of the trace hash of the run from which the link was made. Its key in a link
+   * is `e`. The key `h` held another hash up to release 0.13, and is ignored.
+   */
   h?: string;
 }
 
@@ -39,10 +42,11 @@ export async function encode(text: string, view: View = {}): Promise<string> {
   const packed = await pump(new TextEncoder().encode(text), new CompressionStream("deflate-raw"));
   const marked = new Uint8Array([...CHECKSUM_MARKER, ...packed]);
   let link = `#s=${NEWEST_VERSION}.${base64url(marked)}`;
-  for (const key of ["at", "run", "case", "control", "view", "h"] as const) {
+  for (const key of ["at", "run", "case", "control", "view"] as const) {
     const value = view[key];
     if (value !== undefined) link += `&${key}=${encodeURIComponent(String(value))}`;
   }
+  if (view.h !== undefined) link += `&e=${encodeURIComponent(view.h)}`;
   return link;
 }
 
@@ -65,7 +69,7 @@ export async function encodeTrace(
 
 /** The pattern of a link's view options. */
 const VIEW = "(&(at=(-1|\\d{1,9})|(run|case|control)=\\d{1,9}|view=[a-z]{1,16}(-[a-z]{1,16})?))*";
-const CANONICAL = new RegExp(`^#s=[12]\\.[\\w-]+${VIEW}(&h=[0-9a-f]{8})?$`);
+const CANONICAL = new RegExp(`^#s=[12]\\.[\\w-]+${VIEW}(&[eh]=[0-9a-f]{8})?$`);
 const SHORT_LINK = /^#([a-z]{1,2}-?\d{1,4})(&.*)?$/i;
 
 /**
@@ -142,7 +146,7 @@ function viewOf(fields: Map<string, string>): View {
   }
   const name = fields.get("view");
   if (name !== undefined && /^[a-z]{1,16}(-[a-z]{1,16})?$/.test(name)) view.view = name;
-  const hash = fields.get("h");
+  const hash = fields.get("e");
   if (hash !== undefined && /^[0-9a-f]{8}$/.test(hash)) view.h = hash;
   return view;
 }

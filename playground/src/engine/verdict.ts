@@ -3,21 +3,10 @@
 import type { Exploration, Verdict } from "./abi";
 import type { Instance } from "./instance";
 
-/** Returns the verdict of the open run, with its violations explained in plain English. */
+/** Returns the verdict of the open run. */
 export function readVerdict(core: Instance): Verdict {
-  const reword = (detail: string) => {
-    core.call("reword", core.input(detail));
-    return core.out();
-  };
   core.call("verdict");
-  const verdict = core.json() as Verdict;
-  for (const check of verdict.checks) check.detail &&= reword(check.detail);
-  for (const expectation of verdict.expectations)
-    expectation.detail &&= expectation.detail.replace(
-      /\bbreaks: (.*)/,
-      (_, violation: string) => `violated: ${reword(violation)}`,
-    );
-  return verdict;
+  return core.json() as Verdict;
 }
 
 /** Returns the size of the full search if one has begun, and otherwise that of the quick search. */

@@ -162,6 +162,8 @@ function retry({ trace, describe }: Narrator, i: number): string {
   return ` in a new attempt, ${isReused ? `using ballot ${ballot} again` : `ballot ${ballot}`}`;
 }
 
+const NOTABLE_NOTES: string[] = [Note.Holds, Note.Pauses, Note.Doubts, Note.Wiped];
+
 function isNotable({ trace, describe }: Narrator, i: number): boolean {
   switch (trace.kind(i)) {
     case Kind.Crash:
@@ -176,7 +178,7 @@ function isNotable({ trace, describe }: Narrator, i: number): boolean {
       if (changesLink(trace, i)) return endOfChange(trace, i) === i;
       if (trace.node(i) === NO_NODE) return false;
       if (trace.note(i) === Note.Proposes) return isSingleValue(describe);
-      return /^(holds|pauses|doubts|wiped|disk .*|clock .*)$/.test(trace.note(i));
+      return trace.fact(i)?.injected ?? NOTABLE_NOTES.includes(trace.note(i));
     default:
       return false;
   }

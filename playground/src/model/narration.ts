@@ -104,13 +104,11 @@ export class Narrator {
 
   /** Describes the violation at event i without the name of its property, and without a period. */
   violation(i: number): string {
-    // The name of a node or a value keeps its case, so only known words are capitalized.
-    return this.trace
-      .explanation(i)
-      .replace(
-        /^(two|ballot|the|a reply|node) /,
-        (word) => word[0]!.toUpperCase() + word.slice(1),
-      );
+    const clause = this.trace.value(i);
+    const [first = ""] = clause.split(" ");
+    // The name of a node or a value keeps its case.
+    const isName = this.trace.hasText(first) || this.describe.nodes.some((n) => n.name === first);
+    return isName ? clause : clause.charAt(0).toUpperCase() + clause.slice(1);
   }
 
   /** Describes the resulting network, if event i is one of several simultaneous link changes. */
@@ -152,19 +150,19 @@ export class Narrator {
       case "slot":
         return number(t.slot(i));
       case "value":
-        return t.kind(i) === Kind.Violation ? t.explanation(i) : t.value(i);
+        return t.value(i);
+      case "vValue":
+        return t.vValue(i);
       case "state":
         return t.vValue(i) || this.state(i);
-      case "note":
+      default:
         return t.note(i);
-      default: // the event's note text without its first word
-        return t.note(i).replace(/^\S+ /, "");
     }
   }
 }
 
 /** Matches a placeholder in braces, with an optional default after a vertical bar. */
-const NAME = /\{([*\w]+)(?:\|([^}]*))?\}/g;
+const NAME = /\{(\w+)(?:\|([^}]*))?\}/g;
 
 function names(part: string): string[] {
   return [...part.matchAll(NAME)].map((m) => m[1]!);
@@ -180,8 +178,7 @@ function template(trace: Trace, i: number): string {
     return "The recording of {node} ends";
   if (kind !== Kind.Note) return seen || (SENTENCES[kind] ?? "");
   if (trace.node(i) === NO_NODE) return "{note}";
-  const [first] = note.split(" ");
-  return NOTE_SENTENCES[note] ?? NOTE_SENTENCES[`${first} *`] ?? NOTE_SENTENCES["*"] ?? "";
+  return trace.fact(i)?.sentence ?? NOTE_SENTENCES[note] ?? NOTE_SENTENCES["*"] ?? "";
 }
 
 /** Corrects the grammar around a node that is named You, as the learner's node in a lesson is. */

@@ -1,5 +1,6 @@
 // The trace of a run: copies of the core's records, appended as they stream in.
 
+import type { Fact } from "../engine/abi";
 import { ABSENT, Changes, EMPTY, HISTORY_BIT, type Kind, Records } from "../engine/core.gen";
 
 /**
@@ -46,7 +47,7 @@ export class Trace {
   private records = new Records(this.recordBytes.view);
   private changed = new Changes(this.changeBytes.view);
   private texts: string[] = [""];
-  private explanations = new Map<string, string>();
+  private facts = new Map<string, Fact>();
 
   /** `initial` is how many changes come before the first event. */
   constructor(private initial = 0) {}
@@ -63,9 +64,9 @@ export class Trace {
     changes: ArrayBuffer,
     names: string[],
     replaces = false,
-    explanations: [string, string][] = [],
+    facts: Fact[] = [],
   ): void {
-    for (const [terse, plain] of explanations) this.explanations.set(terse, plain);
+    for (const fact of facts) this.facts.set(fact.note, fact);
     if (replaces) this.recordBytes.length = this.changeBytes.length = 0;
     const moved = this.recordBytes.append(records);
     if (moved) this.records = new Records(moved);
@@ -74,9 +75,13 @@ export class Trace {
     for (const name of names) this.texts.push(name);
   }
 
-  /** What a Violation event has found, in plain English. */
-  explanation(i: number): string {
-    return this.explanations.get(this.value(i)) ?? this.value(i);
+  /** The fact that the note of a Note event at a node stands for, if any. */
+  fact(i: number): Fact | undefined {
+    return this.facts.get(this.note(i));
+  }
+  /** Whether a value or a note of the trace has this text. */
+  hasText(text: string): boolean {
+    return this.texts.includes(text);
   }
   /** Virtual time in microseconds. */
   at(i: number): number {

@@ -3,7 +3,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { Deed, KIND_NAMES, Kind, NO_NODE } from "../engine/core.gen";
+import { Deed, KIND_NAMES, Kind, NO_NODE, Note } from "../engine/core.gen";
 import { type Narrator, number, time } from "../model/narration";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { staysOut } from "../model/setbacks";
@@ -106,13 +106,14 @@ function fields(app: App, narrator: Narrator, i: number): TemplateResult {
   const note = narrator.withholds(i) ? "" : trace.note(i);
   // A line of an account stores a timeline or a replay in the place of an accepted value.
   const isOfAccount = accountOf(trace).some(({ event }) => event === i);
+  // The value of a violation is its explanation, which the sentence already gives.
+  const isViolation = trace.kind(i) === Kind.Violation || note === Note.Violates;
   const rows: [string, unknown][] = [
     ["ballot", number(trace.ballot(i))],
     ["accepted ballot", number(trace.vBallot(i))],
     ["slot", number(trace.slot(i))],
-    // The value of a violation is its explanation, which the sentence already gives.
-    ["value", trace.kind(i) === Kind.Violation ? "" : value(app, trace.value(i))],
-    ["accepted value", isOfAccount ? "" : value(app, trace.vValue(i))],
+    ["value", isViolation ? "" : value(app, trace.value(i))],
+    ["accepted value", isOfAccount || isViolation ? "" : value(app, trace.vValue(i))],
     ["state", narrator.state(i)],
     ["note", narrator.sentence(i).includes(note) ? "" : note],
     ["caused by", cause(app, trace.cause(i))],

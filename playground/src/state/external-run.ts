@@ -84,7 +84,7 @@ export class ExternalRun {
           s.changes,
           s.names,
           false,
-          s.explanations,
+          s.facts,
         );
         return;
       case "layout":

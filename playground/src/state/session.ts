@@ -506,7 +506,7 @@ export class Session {
         return;
       case "chunk": {
         const trace = this.incoming?.trace ?? run.state.trace;
-        trace.append(s.records, s.changes, s.names, s.replaces, s.explanations);
+        trace.append(s.records, s.changes, s.names, s.replaces, s.facts);
         if (!this.incoming) this.land(false);
         return;
       }

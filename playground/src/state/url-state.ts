@@ -379,10 +379,7 @@ export class Address {
     const notice =
       `This scenario ran differently when the link was made (trace ${link.h}, now ${hash}). ` +
       `The run shown here${event} may differ from what was shared.`;
-    // The core also recognizes the hashes of older releases, so ask it before warning.
-    void this.session.core
-      .isOf(link.h)
-      .then((same) => same || this.session.toast(notice, PROBLEM_TOAST_MS));
+    this.session.toast(notice, PROBLEM_TOAST_MS);
   }
 
   /** Schedules an update of the URL, shortly after the last change of the state. */
@@ -518,7 +515,7 @@ export class Address {
 
   private view(position: number, tab?: string): string {
     const { verdict, parsed } = this.session.run.state;
-    const hash = verdict && parsed?.ok ? `&h=${verdict.trace_hash.slice(0, DIGITS)}` : "";
+    const hash = verdict && parsed?.ok ? `&e=${verdict.trace_hash.slice(0, DIGITS)}` : "";
     return `&at=${position - 1}${this.choices(tab)}${hash}`;
   }
 

@@ -262,8 +262,8 @@ test("the checker confirms the failure that a variation attributes to its origin
   for (const { id, text } of failing) {
     runText(text);
     const broken = readVerdict(core).checks.filter((check) => check.status === "breaks");
-    const wanted = expectedFailure(text).startsWith("two values") ? /two values/ : /./;
-    assert.match(broken.map((check) => check.detail).join(), wanted, id);
+    const wanted = expectedFailure(text).startsWith("two values") ? /chosen-once/ : /./;
+    assert.match(broken.map((check) => check.name).join(), wanted, id);
   }
 });
 

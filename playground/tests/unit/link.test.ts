@@ -18,7 +18,7 @@ test("decoding a link returns the text and the view that were encoded", async ()
   const text = "title Grüße ⊥ 投票\nservers S1..S3\n";
   const view = { at: -1, run: 12, case: 3, view: "text", h: "0123abcd" };
   const made = await encode(text, view);
-  assert.match(made, /^#s=2\.[A-Za-z0-9_-]+&at=-1&run=12&case=3&view=text&h=0123abcd$/);
+  assert.match(made, /^#s=2\.[A-Za-z0-9_-]+&at=-1&run=12&case=3&view=text&e=0123abcd$/);
   assert.deepEqual(await decode(made), { text, ...view });
 });
 
@@ -27,7 +27,7 @@ test("full URLs and empty texts decode, and isCanonical detects altered links", 
   assert.equal((await decode(`https://example.test/p/${made}`)).text, "");
   assert.equal(isCanonical(withChecksum(made)), true);
   assert.equal(isCanonical(withChecksum(`${made}&view=text-lin`)), true);
-  const whole = withChecksum(`${made}&at=-1&run=23&h=0123abcd`);
+  const whole = withChecksum(`${made}&at=-1&run=23&e=0123abcd`);
   assert.equal(isCanonical(whole), true);
   assert.deepEqual(await decode(whole), { text: "", at: -1, run: 23, h: "0123abcd" });
   for (const odd of [
@@ -94,7 +94,7 @@ test("a damaged link is rejected with an error that names the problem", async ()
 });
 
 test("invalid view options are ignored", async () => {
-  const odd = "&at=1e9&run=-&view=<b>&case=99999999999&h=0123ABCD&other=1";
+  const odd = "&at=1e9&run=-&view=<b>&case=99999999999&e=0123ABCD&other=1";
   assert.deepEqual(await decode((await encode("run\n")) + odd), { text: "run\n" });
 });
 
@@ -102,4 +102,10 @@ test("a large text that compresses poorly can be encoded and decoded", async () 
   const signs = Array.from({ length: 80_000 }, (_, i) => 200 + ((i * i) % 30011));
   const text = signs.map((sign) => String.fromCharCode(sign)).join("");
   assert.equal((await decode(await encode(text))).text, text);
+});
+
+test("the hash in a link of an earlier release is ignored", async () => {
+  const link = withChecksum(`${await encode("crash S1\n", { at: 3 })}&h=0123abcd`);
+  assert.ok(isCanonical(link));
+  assert.deepEqual(await decode(link), { text: "crash S1\n", at: 3 });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import type { Describe } from "../../src/engine/abi";
+import type { Describe, Fact } from "../../src/engine/abi";
 import { Instance } from "../../src/engine/instance";
 import { Layout, readLayout, words } from "../../src/engine/layout";
 import { Narrator } from "../../src/model/narration";
@@ -20,7 +20,9 @@ function narrated(text: string, events = 400, vocabulary = -1) {
   core.call("describe");
   const describe = core.json() as Describe;
   const trace = new Trace();
-  trace.append(core.records(0), core.changes(0), core.names(0));
+  core.call("facts", 0);
+  const facts = core.json() as Fact[];
+  trace.append(core.records(0), core.changes(0), core.names(0), false, facts);
   const state = (history: number) => {
     core.call("statetext", history);
     return core.out();

@@ -100,12 +100,3 @@ func TestWebPageNamesAViolationButGivesNoAdviceToAuthors(t *testing.T) {
 		require.NotRegexp(t, "has no reply|add a line|Option ", preview, id)
 	}
 }
-
-// Release 0.12 saved the page, whose scripts, styles and diagram are left out, and printed the hash.
-func TestOldPageKeepsItsRunAlthoughTheDefaultsHaveChanged(t *testing.T) {
-	file, err := loadAndParseScenario("testdata/old-defaults.html")
-	require.NoError(t, err)
-	run, err := runWithoutSearches(file, link.View{})
-	require.NoError(t, err)
-	require.Equal(t, uint64(0x7d13e070edcd8c45), run.Log.Hash())
-}

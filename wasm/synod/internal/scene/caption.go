@@ -255,13 +255,14 @@ func (t *Timeline) describeElection(
 
 // describeBrokenRule describes a Violation record that has not broken a guarantee yet.
 func (t *Timeline) describeBrokenRule(r *trace.Record) (sentence, detail string) {
-	// The name of an invariant helps only those who read the replica's source.
-	text, _, _ := strings.Cut(t.trace.Names.Text(r.Value), " (invariant ")
-	return "A rule of Paxos has been broken.", asSentence(rewordViolation(text, t.shortenCommand))
+	failed := t.judge.Result(t.trace.Names.Text(r.Note))
+	return "A rule of Paxos has been broken.", t.describeFinding(&failed.Finding)
 }
 
-// asSentence adds a capital letter and a period to a clause, unless it begins with a value.
-func asSentence(clause string) string {
+// describeFinding returns a whole sentence about a violation, with the short forms of commands.
+func (t *Timeline) describeFinding(f *check.Finding) string {
+	clause := f.Describe(t.trace, t.shortenCommand)
+	// A command at the beginning keeps its case.
 	if first, _, _ := strings.Cut(clause, " "); first != "" && !strings.ContainsAny(first, "=(") {
 		clause = strings.ToUpper(clause[:1]) + clause[1:]
 	}

@@ -1,11 +1,6 @@
 package scene
 
-import (
-	"strconv"
-	"strings"
-
-	"github.com/synodlab/synod/core/trace"
-)
+import "github.com/synodlab/synod/core/trace"
 
 // nodeClock is the local clock of a node. The zero value shows the true time.
 type nodeClock struct {
@@ -17,27 +12,15 @@ func (c *nodeClock) localTime(now int64) int64 {
 	return c.localTimeBase + (now-c.trueTimeBase)*(100+c.driftPercent)/100
 }
 
-// applyDriftOrJump applies a note of the simulator, and reports whether that note is about a clock.
-func (c *nodeClock) applyDriftOrJump(note string, now int64) bool {
-	if !strings.HasPrefix(note, "clock ") {
-		return false
-	}
-	space := strings.LastIndexByte(note, ' ') + 1
-	amount, err := strconv.ParseInt(strings.TrimRight(note[space:], "%us"), 10, 64)
-	if err != nil {
-		return false
-	}
+// applyDriftOrJump applies a fact about the clock.
+func (c *nodeClock) applyDriftOrJump(f trace.Fact, now int64) {
 	c.localTimeBase = c.localTime(now)
 	c.trueTimeBase = now
-	switch note[:space] {
-	case "clock runs at ":
-		c.driftPercent = amount - 100
-	case "clock jumps ":
-		c.localTimeBase += amount
-	case "clock jumps back ":
-		c.localTimeBase = max(c.localTimeBase-amount, 0)
+	if f.Kind == trace.ClockRate {
+		c.driftPercent = f.Amount - 100
+	} else {
+		c.localTimeBase = max(c.localTimeBase+f.Amount, 0)
 	}
-	return true
 }
 
 // leaseTimeLeft returns the holder of the lease that a node knows of, and the time that is left of

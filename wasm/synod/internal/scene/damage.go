@@ -3,14 +3,10 @@ package scene
 import (
 	"cmp"
 	"strconv"
-	"strings"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
 )
-
-// corruptionNote begins the simulator's note that it has damaged a disk.
-const corruptionNote = "disk corrupts "
 
 // lossKind says what a server knows about a slot whose value its damaged disk has lost.
 type lossKind uint8
@@ -53,28 +49,11 @@ func (t *Timeline) isEveryCopyDamaged(s *clusterState, v trace.Value) bool {
 		switch r := &t.trace.Records[i]; {
 		case (r.Kind == trace.Accept || r.Kind == trace.Chosen) && r.Value == v:
 			holders = holders.With(r.Node)
-		case r.Kind == trace.Note && strings.HasPrefix(t.trace.Names.Text(r.Note), corruptionNote):
+		case t.trace.Fact(r).Kind == trace.DiskCorrupts:
 			holders = holders.Without(r.Node)
 		}
 	}
 	return holders == 0
-}
-
-// applyDamageNote applies a note of the simulator or of a server, if it is about a damaged disk.
-func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
-	if number, ok := strings.CutPrefix(note, "has its log up to slot "); ok {
-		slot, _ := strconv.ParseInt(number, 10, 64)
-		t.markChosenUpTo(s, n, min(slot, maxSlot))
-	}
-	n.diskDamaged = (n.diskDamaged && note != "has repaired its disk") ||
-		strings.HasPrefix(note, corruptionNote)
-	if number, ok := strings.CutPrefix(note, "has lost its vote in slot "); ok {
-		slot, _ := strconv.ParseInt(number, 10, 64)
-		if c := n.entryAt(min(slot, maxSlot)); c != nil {
-			*c = lostEntry(c.slot, false)
-			n.hiddenSlot = 0
-		}
-	}
 }
 
 // describeDamageEvent describes the event of the caption, if it is a step in the repair of a log.

@@ -171,7 +171,7 @@ func (t *Timeline) adoptViolation(s *clusterState, r *trace.Record) {
 	f := finding{
 		title:  title,
 		facts:  t.factsOfRecords(failed.Other, failed.Event),
-		detail: asSentence(rewordViolation(failed.Detail, t.shortenCommand)),
+		detail: t.describeFinding(&failed.Finding),
 	}
 	if guarantee == freshness && len(f.facts) == 2 {
 		f.slot = t.clientRequests[t.trace.Records[failed.Other].Value].slot

@@ -112,8 +112,9 @@ func (t *Timeline) addRecordToTraceIndex(s *clusterState, r *trace.Record) {
 		if t.isAnnotationWithText(r, trace.Proposes) && t.Clients.Has(r.Node) {
 			t.clientRequests[r.Value] = clientRequest{r.Node, none, 0}
 		}
-		t.hasClockFaults = t.hasClockFaults ||
-			new(nodeClock).applyDriftOrJump(t.trace.Names.Text(r.Note), r.At)
+		if kind := t.trace.Fact(r).Kind; kind == trace.ClockRate || kind == trace.ClockJump {
+			t.hasClockFaults = true
+		}
 	case trace.Deliver:
 		if t.playsInRealTime && r.Cause > 0 {
 			t.setMessageDelay(r.Message, r.At-t.trace.Records[r.Cause-1].At)

@@ -2,7 +2,6 @@ package scene
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
@@ -308,8 +307,6 @@ func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 		n.diskBlank = true
 		n.ballot = trace.NoNumber
 		n.ballotOwner = trace.NoNode
-	case "disk lies", "disk is the backup":
-		n.lostWrites = true
 	case trace.Cuts, trace.Mends:
 		n.cutLinks = n.cutLinks.With(r.To)
 		if text == trace.Mends {
@@ -328,8 +325,27 @@ func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 			}
 		}
 	default:
-		n.lostWrites = n.lostWrites || strings.HasPrefix(text, "disk forgets ")
-		t.applyDamageNote(s, n, text)
-		n.clock.applyDriftOrJump(text, r.At)
+		t.applyFact(s, n, t.trace.Fact(r), r.At)
+	}
+}
+
+// applyFact applies a fact about the disk or the clock of node n.
+func (t *Timeline) applyFact(s *clusterState, n *nodeState, f trace.Fact, now int64) {
+	switch f.Kind {
+	case trace.DiskLies, trace.DiskRestored, trace.DiskForgets:
+		n.lostWrites = true
+	case trace.DiskCorrupts:
+		n.diskDamaged = true
+	case trace.DiskRepaired:
+		n.diskDamaged = false
+	case trace.LogRestored:
+		t.markChosenUpTo(s, n, min(f.Amount, maxSlot))
+	case trace.VoteLost:
+		if c := n.entryAt(min(f.Amount, maxSlot)); c != nil {
+			*c = lostEntry(c.slot, false)
+			n.hiddenSlot = 0
+		}
+	case trace.ClockRate, trace.ClockJump:
+		n.clock.applyDriftOrJump(f, now)
 	}
 }

@@ -1,10 +1,6 @@
 package check
 
-import (
-	"strconv"
-
-	"github.com/synodlab/synod/core/trace"
-)
+import "github.com/synodlab/synod/core/trace"
 
 // noOpCommand is the text of a command that does nothing, with which a leader fills gaps in the log
 // (B-26). It needs no proposer, and may be chosen and executed any number of times. Value 0 is
@@ -50,53 +46,4 @@ func (j *Judge) onTraceAnnotation(i int, r *trace.Record) {
 	case trace.Pauses, trace.Corrupts:
 		j.rounds.countInterferingFault()
 	}
-}
-
-// formatResultDetail joins words, names of nodes, texts of values, numbers and states.
-func (j *Judge) formatResultDetail(parts ...any) string {
-	var text []byte
-	for _, part := range parts {
-		switch p := part.(type) {
-		case string:
-			text = append(text, p...)
-		case trace.Node:
-			text = append(text, j.nodeName(p)...)
-		case trace.Value:
-			text = append(text, j.valueText(p)...)
-		case trace.History:
-			text = append(text, j.historyText(p)...)
-		case int64:
-			text = strconv.AppendInt(text, p, 10)
-		}
-	}
-	return string(text)
-}
-
-func (j *Judge) nodeName(n trace.Node) string {
-	if int(n) < len(j.traceLog.Nodes) {
-		return j.traceLog.Nodes[n]
-	}
-	return "node " + strconv.Itoa(int(n))
-}
-
-func (j *Judge) valueText(v trace.Value) string {
-	if v == 0 {
-		return "nothing"
-	}
-	return j.traceLog.Names.Text(v)
-}
-
-func (j *Judge) historyText(h trace.History) string {
-	if h == 0 {
-		return "nothing"
-	}
-	return j.traceLog.StateText(h)
-}
-
-// formatLabeledNumber returns word followed by the number n, or "" if n is NoNumber.
-func formatLabeledNumber(word string, n int64) string {
-	if n == trace.NoNumber {
-		return ""
-	}
-	return word + strconv.FormatInt(n, 10)
 }
