@@ -39,7 +39,7 @@ var harmlessOptions = map[string]string{
 	"view-change": "agree=paxos majority=configured start-delay",
 	"multi-paxos": `window snapshot apply slow batch witness keep reads=log reads=index replies lease
 		accept-quorum beat capacity entries rules pairs damage=report damage=stop repair older delay
-		delayed tick defaults`,
+		delayed tick defaults watchdog`,
 	"textbook-log": `elect parts=all gaps=no-op gaps=leave commit=same-number execute=prefix once=yes
 		join=keep snapshot=whole members=slot joiner promises=every reads=log reads=round
 		reads=anywhere taken=alone taken=snapshot damage=stop checksum=yes`,
