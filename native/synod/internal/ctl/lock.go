@@ -135,7 +135,9 @@ func (h *holder) runCommand(args []string) error {
 	if errors.Is(err, job.ErrDeadline) {
 		lost = errNotRenewed
 	}
-	if lost != nil {
+	// The command may have succeeded in time while this process was suspended.
+	succeeded := code == 0 && err == nil
+	if lost != nil && !succeeded {
 		return cli.Failed(fmt.Errorf("lost the lock %q and stopped the command, because %w", h.name,
 			lost))
 	}
