@@ -1,9 +1,11 @@
 package engine
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/notice"
 )
 
 // leaderWatch is the loop's state for replacing a leader that has fallen silent. The rule is in
@@ -57,8 +59,8 @@ func (l *eventLoop) logEndOfDoubt(now paxos.Time) {
 
 	switch {
 	case leader != w.doubted:
-		l.cfg.Logger.Info("a silent leader was replaced", "old leader", w.doubted,
-			"new leader", leader, "after", w.silence(now))
+		notice.Log(l.cfg.Logger, "a silent leader was replaced", slog.Int("old", int(w.doubted)),
+			slog.Int("new", int(leader)), slog.Duration("after", w.silence(now)))
 	case w.watchdog.SilentSince() != w.silentSince:
 		l.cfg.Logger.Info("the silent leader has answered", "leader", leader,
 			"after", w.silence(now))
