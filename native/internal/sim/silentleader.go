@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/metric"
 )
 
 // maxSilentFailover is how long a request may wait on a LAN for the successor of a silent leader.
@@ -66,6 +67,8 @@ func silenceLeadersInTurn(s *scriptRunner) {
 // last, which is the worst order for nodes that learn from them.
 func pauseBusyLeaders(s *scriptRunner) {
 	const pauses = 60
+	s.require(patienceOf(s.randomFollower()) == 160*time.Millisecond, "failover",
+		"the metric does not show the least patience")
 	elections := 0
 	for i := range time.Duration(pauses) {
 		ballot := s.leaderBallot()
@@ -80,6 +83,17 @@ func pauseBusyLeaders(s *scriptRunner) {
 		}
 	}
 	s.require(elections <= 2, "failover", "short pauses keep causing elections")
+	s.require(patienceOf(s.randomFollower()) == s.Plan.Election, "failover",
+		"the metric does not show that the patience has grown")
+}
+
+func patienceOf(p *Process) (patience time.Duration) {
+	p.Engine.Collect(func(sample metric.Sample) {
+		if sample.Desc.Name == "synod_leader_patience_seconds" {
+			patience = time.Duration(sample.Value * float64(time.Second)).Round(time.Millisecond)
+		}
+	})
+	return patience
 }
 
 // pauseLeaderBriefly causes an election that only the followers' doubts can explain in the account,

@@ -50,6 +50,14 @@ func TestRegressionScriptsPass(t *testing.T) {
 	}
 }
 
+func TestReplacementOfASilentLeaderIsLogged(t *testing.T) {
+	testenv.Slow(t)
+	scripts := sim.Regressions()
+	i := slices.IndexFunc(scripts, func(r sim.Regression) bool { return r.Name == "leader-falls-silent" })
+	r := scripts[i].Run(1, sim.Options{Trace: true}, newIdleService)
+	assert.Regexp(t, `a silent leader was replaced old=1 new=[23] after=1\d\dms`, strings.Join(r.Log, "\n"))
+}
+
 func TestEveryRegressionScriptHasAMutationTest(t *testing.T) {
 	table, err := os.ReadFile("../../../../.ci/mutants/nodes.txt")
 	require.NoError(t, err)
