@@ -91,6 +91,9 @@ func programsOfManual(release map[string]string) map[string]string {
 			programs[name] = text
 		case path.Dir(name) == ".ci/testenv" && !isTest: // the example programs' tests import it
 			programs[name] = text
+		case name == "core/check/example_test.go":
+			// It prints the explanation of a violation, whose wording may change in any release.
+			programs[name] = strings.ReplaceAll(text, "// Output:", "// It printed:")
 		case isTest && strings.HasPrefix(path.Base(name), "example_"):
 			programs[name] = text
 		}
