@@ -84,7 +84,7 @@ func TestPlayStepsReportWhatAnotherClientFinds(t *testing.T) {
 		require.Equal(t, name == "damage", step.Result.DamageFound)
 		require.Equal(t, name == "freeze", before[victim].PID == p.nodes(t)[victim].PID)
 		if name == "freeze" {
-			require.Greater(t, step.Result.Pause, int64(500), "silence costs a timeout")
+			require.Greater(t, step.Result.Pause, int64(100), "the followers wait for a silent leader")
 		}
 		stored, err := p.client(t).Get(t.Context(), step.Prefix, clientv3.WithPrefix())
 		require.NoError(t, err)

@@ -32,7 +32,7 @@ export const steps: Step[] = [
     explain: () =>
       "When a leader's process dies, its connections close. The others notice that, and use " +
       "Paxos to elect another leader at once.",
-    etcd: "etcd first waits for its election timeout. The next step shows what a timeout costs.",
+    etcd: "etcd first waits for its election timeout. The next step shows a silent failure.",
   },
   {
     name: "freeze",
@@ -43,9 +43,9 @@ export const steps: Step[] = [
     during: ({ node }) => `Node ${node} was the leader, and is frozen.`,
     after: ({ node }) => `Node ${node} has resumed, and finds that it was replaced.`,
     explain: ({ node }) =>
-      "A silent leader may only be slow, so the others wait for the election timeout. Node " +
-      `${node} then woke up, and caught up with them.`,
-    etcd: "etcd waits like this too, and does so even after a plain crash.",
+      "A silent leader may only be slow, so the others wait for a moment, or longer on a busy " +
+      `machine, before they replace it. Node ${node} then woke up, and caught up with them.`,
+    etcd: "etcd waits for its whole election timeout, even after a plain crash.",
   },
   {
     name: "damage",
