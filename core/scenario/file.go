@@ -40,6 +40,13 @@ func Parse(name, text string, v *Vocabulary) (*File, error) { return syntax.Pars
 // equals f except for positions, and formatting it again yields the same text.
 func Format(f *File) string { return syntax.Format(f) }
 
+// AppendOutline appends a JSON array that says what each line of a text is: its kind, its keyword,
+// its nodes and its options. The text need not be valid.
+func AppendOutline(dst []byte, text string) []byte { return syntax.AppendOutline(dst, text) }
+
+// Effects returns the canonical form of the lines that decide what happens in a run.
+func Effects(text string) []string { return syntax.Effects(text) }
+
 // ProseLine returns a line that gives the keyword `title` or `about` exactly this text. If a line
 // such as `title Two leaders` would change the text, it uses the form `title="C# or F#?"`.
 func ProseLine(keyword, text string) string { return syntax.ProseLine(keyword, text) }

@@ -55,6 +55,11 @@ export class Core {
     this.cores.close(this.number);
   }
 
+  /** Returns the compiled program, from which the page can make an instance of its own. */
+  module(): Promise<WebAssembly.Module> {
+    return this.ask("module");
+  }
+
   parse(text: string): Promise<Parsed> {
     return this.ask("parse", text);
   }

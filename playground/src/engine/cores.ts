@@ -24,6 +24,7 @@ export class Cores {
       if ("stream" in data) this.open.get(data.core)?.receive(data);
       else this.resolveAnswer(data);
     };
+    worker.onmessageerror = () => this.rejectAll(new Error("the worker's answer was unreadable"));
     worker.onerror = (event) =>
       this.rejectAll(new Error(event.message || "the worker of this page stopped"));
   }

@@ -87,6 +87,7 @@ export class Host {
   async answer(ask: CoreRequest): Promise<void> {
     const { post } = this.env;
     try {
+      if (ask.op === "module") return post({ id: ask.id, value: await this.env.module() });
       const operation = this.operations[ask.op];
       if (ask.op === "open") this.dropLargeInstance();
       if (!operation) throw new Error(`unknown operation ${ask.op}`);

@@ -7,6 +7,7 @@ import { type Deed, LayoutFlag } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
 import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
 import type { View } from "../engine/link";
+import { loadParser } from "../engine/statements";
 import { Trace } from "../model/trace";
 import { type Branch, grow, RecentRuns, root } from "./branches";
 import { entryOf } from "./catalog";
@@ -22,7 +23,6 @@ const TYPING_MS = 300;
 /** How long the toast with the Undo button stays after an action. */
 const UNDO_MS = 7000;
 
-/** The state fields of a run that has ended. */
 const ended = { running: false, searching: undefined };
 
 export class Session {
@@ -416,7 +416,7 @@ export class Session {
     this.typed = undefined;
     this.run.set({ text, playing: 0, cursor: undefined, pair: [], broken: "" });
     try {
-      const parsed = await this.core.parse(text);
+      const [, parsed] = await Promise.all([loadParser(this.core), this.core.parse(text)]);
       if (request !== this.lastRequest) return;
       this.run.set({ parsed, errors: parsed.errors });
       if (!parsed.ok && canonical) this.clear();

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import type { Describe, Fact, Verdict } from "../../src/engine/abi";
 import { Instance } from "../../src/engine/instance";
+import { useParser } from "../../src/engine/statements";
 import { Narrator } from "../../src/model/narration";
 import { Trace } from "../../src/model/trace";
 import type { Entry } from "../../src/state/store";
@@ -11,6 +12,7 @@ import type { Entry } from "../../src/state/store";
 const built = (name: string, variable: string) =>
   readFileSync(process.env[variable] ?? `../bin/${name}`);
 export const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYNOD_WASM")));
+useParser(core);
 
 export const library = JSON.parse(built("library.json", "SYNOD_LIBRARY").toString()) as Entry[];
 

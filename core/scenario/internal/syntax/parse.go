@@ -154,39 +154,46 @@ func isSpaceOrInvisible(r rune) bool { return isBlankRune(r) || isInvisibleRune(
 
 // readLine reads line n.
 func (p *fileParser) readLine(n int, text string) {
-	if at := indexOfForbiddenRune(text); at >= 0 {
-		p.sawBadLine = true
-		p.addError(&Error{
-			Pos:     Pos{n, runeLen(text[:at]) + 1},
-			Problem: "the line contains an invisible character",
-			Wanted:  "words and spaces",
-		})
-		return
-	}
-
-	line := normalizeTypography(text, p.keepTypography)
-	words, comment, commented, err := splitLine(line)
+	l, commented, err := scanStatement(n, text, p.keepTypography)
 	switch {
 	case err != nil:
-		err.Pos.Line = n
 		p.sawBadLine = true
 		p.addError(err)
-	case len(words) > 0:
-		l := Line{
-			Pos:        Pos{n, words[0].Col},
-			Words:      words,
-			Above:      p.pendingComments,
-			isVerbatim: isVerbatimLine(line.text),
-		}
-		if commented {
-			l.Beside = comment
-		}
+	case len(l.Words) > 0:
+		l.Above = p.pendingComments
 		p.pendingComments = nil
 		p.addLine(l)
 		p.sawStatement = true
 	case commented:
-		p.pendingComments = append(p.pendingComments, comment)
+		p.pendingComments = append(p.pendingComments, l.Beside)
 	}
+}
+
+// scanStatement splits line n into its words and its comment. It may have neither.
+func scanStatement(n int, text string, keepTypography bool) (l Line, commented bool, err *Error) {
+	if at := indexOfForbiddenRune(text); at >= 0 {
+		return l, false, &Error{
+			Pos:     Pos{n, runeLen(text[:at]) + 1},
+			Problem: "the line contains an invisible character",
+			Wanted:  "words and spaces",
+		}
+	}
+
+	line := normalizeTypography(text, keepTypography)
+	words, comment, commented, err := splitLine(line)
+	if err != nil {
+		err.Pos.Line = n
+		return l, false, err
+	}
+
+	l = Line{Words: words, isVerbatim: isVerbatimLine(line.text)}
+	if len(words) > 0 {
+		l.Pos = Pos{n, words[0].Col}
+	}
+	if commented {
+		l.Beside = comment
+	}
+	return l, commented, nil
 }
 
 // splitLine splits a line into words and a comment. The text after `title`, `about` and `case NAME`
@@ -304,16 +311,22 @@ func (p *fileParser) isDiskHeaderLine(words []Word) bool {
 // `timeout 100ms` from the step `timeout S1`. A variable is replaced by the first value of its
 // `each` line.
 func (p *fileParser) looksLikeDuration(w string) bool {
-	lines := slices.Concat(p.file.Common.Each, p.currentBlock().Each)
+	w = p.withFirstLoopValues(w)
+	_, ok := parseTimeRange(w)
+	return ok || (!isNameOrRange(w) && w != "" && '0' <= w[0] && w[0] <= '9') // or a malformed time
+}
+
+// withFirstLoopValues replaces each variable in w by the first value of its `each` line.
+func (p *fileParser) withFirstLoopValues(w string) string {
 	for range maxNestedLoops {
 		at, size, found := findVariableRef(w)
 		if !found {
 			break
 		}
+		lines := slices.Concat(p.file.Common.Each, p.currentBlock().Each)
 		w = w[:at] + firstLoopValue(lines, variableName(w[at:at+size])) + w[at+size:]
 	}
-	_, ok := parseTimeRange(w)
-	return ok || (!isNameOrRange(w) && w != "" && '0' <= w[0] && w[0] <= '9') // or a malformed time
+	return w
 }
 
 // firstLoopValue returns the first value that an `each` line assigns to the named variable, or "1"

@@ -1,0 +1,27 @@
+//go:build wasip1 && !npm
+
+package main
+
+import "github.com/synodlab/synod/core/scenario"
+
+// outlineScenario says what each line of the input is. The result is the JSON written by
+// scenario.AppendOutline.
+//
+//go:wasmexport outline
+func outlineScenario(n uint32) uint32 {
+	session.out = scenario.AppendOutline(session.out[:0], inputText(n))
+	return resultSize()
+}
+
+// writeProseLine returns the `title` line, or the `about` line if isAbout is not 0, that holds
+// exactly the input.
+//
+//go:wasmexport proseline
+func writeProseLine(n, isAbout uint32) uint32 {
+	keyword := "title"
+	if isAbout != 0 {
+		keyword = "about"
+	}
+	session.out = append(session.out[:0], scenario.ProseLine(keyword, inputText(n))...)
+	return resultSize()
+}
