@@ -72,7 +72,8 @@ export interface StubOptions extends GroupOptions {
 /**
  * Returns the methods of the group that has this name in the namespace. Each call takes effect once,
  * and sees every call that was answered before it began. Its method may run more than once, but only
- * one run's writes and result count. Arguments may have 64 KiB.
+ * one run's writes and result count. Arguments may have 64 KiB. The calls on one stub that succeed
+ * take effect in the order in which they were made.
  *
  * The stub's type comes from the binding's. If that does not name the class, write `stub<Seats>(…)`.
  */

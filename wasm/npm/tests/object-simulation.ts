@@ -51,8 +51,8 @@ const MUTANTS: Record<string, [text: string, replacement: string, failure: RegEx
     NOT_LINEARIZABLE,
   ],
   "the leader answers an empty call without the log": [
-    "if (!effect) return;",
-    `if (!effect) return;
+    "if (!effect || runner !== this.runner) return;",
+    `if (!effect || runner !== this.runner) return;
     const isLocal = machine.code.user.ctx.id.name.endsWith("/" + from);
     if (isLocal && !hasKey && !effect.build && !effect.writes.length && effect.alarm === undefined) {
       this.runner.head = effect.base;
@@ -66,6 +66,11 @@ const MUTANTS: Record<string, [text: string, replacement: string, failure: RegEx
     const until = entry.command?.writes?.length === 0 ? this.time + 100 : 1e15;
     if (outcome) this.done.set(String(id), [at, outcome, until]);`,
     NOT_LINEARIZABLE,
+  ],
+  "no order among the calls on a stub": [
+    "if (after && !hasRun(after)) {",
+    "if (false) {",
+    /overtook/,
   ],
   "no rule for builds": [
     "if (build === table.build) return true;",

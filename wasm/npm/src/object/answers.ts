@@ -1,39 +1,66 @@
 // Keeps the large answers of reads out of the log. The log gets a ticket instead, and the leader
 // sends the answer to the replica at which the call waits. That replica passes it on only if its
-// ticket is chosen. If the answer is lost, the caller gets the ticket, and may safely call again.
+// ticket is chosen. A replica without the answer gives the caller the ticket.
 
+import type { Proposal } from "../replicated/admission";
 import type { Id } from "../replicated/entry";
 import type { Outcome } from "../replicated/outcome";
 import type { Effect } from "./format";
 
 const MAX_LOGGED_CHARACTERS = 1000;
+const MAX_KEPT_CHARACTERS = 2 << 20;
 const TICKET = "@";
 
 export function isTicket(outcome: Outcome): boolean {
   return outcome.startsWith(TICKET);
 }
 
-/** Replaces the outcome of an effect with a ticket, if it is large and the call changes nothing. */
-export function detachAnswer(effect: Effect): Outcome | undefined {
-  const { outcome, writes, alarm, head } = effect;
-  if (writes.length || alarm !== undefined || outcome.length <= MAX_LOGGED_CHARACTERS)
-    return undefined;
-  effect.outcome = TICKET + head;
-  return outcome;
+/** Reports whether both outcomes are tickets, and no key has changed between their runs. */
+function sawSameKeys(a: Outcome, b: Outcome): boolean {
+  return isTicket(a) && isTicket(b) && a.split("/")[1] === b.split("/")[1];
 }
 
 export class Answers {
   /** The answers to each waiting call, by their tickets. Any other answer is dropped. */
   private waiting = new Map<string, Map<string, Outcome>>();
+  /** The latest answers that this replica has made, for a caller whose own replica has none. */
+  private kept = new Map<string, Outcome>();
+  private keptCharacters = 0;
+
+  /**
+   * Replaces the outcome of an effect with a ticket, if it is large and the call changes nothing.
+   * `changes` is the number of effects that have written a key before this one.
+   */
+  detach(effect: Effect, changes: number): Outcome | undefined {
+    const { outcome, writes, alarm, head } = effect;
+    if (writes.length || alarm !== undefined || outcome.length <= MAX_LOGGED_CHARACTERS)
+      return undefined;
+    effect.outcome = `${TICKET}${head}/${changes}`;
+    this.keep(effect.outcome, outcome);
+    return outcome;
+  }
 
   receive(id: Id, ticket: string, answer: Outcome): void {
     this.waiting.get(String(id))?.set(ticket, answer);
   }
 
-  async complete(id: Id, logged: Promise<Outcome>): Promise<Outcome> {
+  /** A repeated call gets its first ticket back if this run cannot stand for the first. */
+  async complete({ id, repeats }: Proposal, logged: Promise<Outcome>): Promise<Outcome> {
     const answers = this.waiting.get(String(id)) ?? new Map<string, Outcome>();
     this.waiting.set(String(id), answers);
     const outcome = await logged.finally(() => this.waiting.delete(String(id)));
-    return answers.get(outcome) ?? outcome;
+    if (repeats && !sawSameKeys(repeats, outcome)) return repeats;
+    if (!isTicket(outcome)) return outcome;
+    return answers.get(outcome) ?? this.kept.get(outcome) ?? outcome;
+  }
+
+  private keep(ticket: string, answer: Outcome): void {
+    this.keptCharacters += answer.length;
+    for (const [oldTicket, { length }] of this.kept) {
+      if (this.keptCharacters <= MAX_KEPT_CHARACTERS) break;
+      this.kept.delete(oldTicket);
+      this.keptCharacters -= length;
+    }
+    this.kept.set(ticket, answer);
   }
 }

@@ -1,18 +1,17 @@
 // Connects the machine to a replica that is awake. On the leader, it decides when calls may run.
 
+import type { Proposal } from "../replicated/admission";
 import type * as hooks from "../replicated/effects";
-import { type Id, readEntry } from "../replicated/entry";
+import { readEntry } from "../replicated/entry";
 import type { Flags, Frame } from "../replicated/links";
 import type { Member } from "../replicated/member";
 import type { Outcome } from "../replicated/outcome";
 import { toText } from "../replicated/parts";
-import { MAX_REQUESTS } from "../replicated/requests";
-import { Answers } from "./answers";
 import { mayRun, successor } from "./builds";
 import type { LateUses } from "./late";
 import type { Listeners } from "./listeners";
-import { Pipeline, type Request } from "./pipeline";
-import type { Program } from "./runner";
+import type { Pipeline } from "./pipeline";
+import { Queue } from "./queue";
 import type { Table } from "./table";
 
 /** How long a replica may wait in vain for the outcome of its vote before its listeners must go. */
@@ -22,15 +21,17 @@ const NO_BUILD =
   "run the same version; finish the deploy or roll it back";
 
 export class Executor implements hooks.Executor {
-  private queue = new Map<string, Request>();
-  private answers = new Answers();
-  private pipeline: Pipeline | undefined;
+  private queue = new Queue();
   /** The last slot that this replica had voted in when it began to lead. */
   private inherited: number | undefined;
+  /** Whether the pipeline has begun to propose since then. */
+  private hasResumed = false;
+  /** An error of the driver in a batch, which the next turn throws. */
+  private crash: { error: unknown } | undefined;
   private progress = { applied: 0, at: Date.now() };
 
   constructor(
-    private program: Program,
+    private pipeline: Pipeline,
     private table: Table,
     private listeners: Listeners,
     private member: Member,
@@ -40,57 +41,74 @@ export class Executor implements hooks.Executor {
 
   get flag(): Flags["build"] {
     if (this.member.state.halted) return undefined;
-    return { id: this.program.build, head: this.table.head };
+    return { id: this.pipeline.program.build, head: this.table.head };
+  }
+
+  get isBusy(): boolean {
+    // No caller waits for an alarm, so nothing else would keep the group awake for its effect.
+    return this.pipeline.isRunning || this.pipeline.hasAlarm;
   }
 
   get problems(): string[] {
-    const { table, program } = this;
+    const { table, pipeline } = this;
     const { status, peers } = this.member;
     const { problems } = this.lateUses;
     // All replicas would say the same.
     if (status.role !== "leader") return problems;
     if (table.alarm?.error !== undefined)
       problems.push(`the alarm has failed, and will run again: ${table.alarm.error}`);
-    const { build } = program;
+    const { build } = pipeline.program;
     if (!mayRun(build, table, peers) && successor(build, table, peers) === undefined)
       problems.push(NO_BUILD);
     return problems;
   }
 
   take(from: number, frame: Frame, bytes: Uint8Array): boolean {
-    if (frame.kind === "answer") this.answers.receive(frame.id, frame.ticket, toText(bytes));
+    if (frame.kind === "answer")
+      this.pipeline.answers.receive(frame.id, frame.ticket, toText(bytes));
     if (frame.kind !== "forward") return false;
     const entry = readEntry(bytes);
     const isCall = entry.action ? entry.action.kind === "tick" : entry.checkAfter === undefined;
-    if (isCall && this.queue.size < 3 * MAX_REQUESTS)
-      this.queue.set(String(entry.id), { from, entry, bytes });
+    if (isCall) this.queue.add(from, entry, bytes);
     return isCall;
   }
 
   submit(): void {
-    const { queue, member, table } = this;
-    const { status, log, state } = member;
+    const { queue, pipeline, outlet } = this;
+    const { status, log, state } = this.member;
+    if (this.crash) throw this.crash.error;
     // The replicas at which the calls wait will send them to the next leader.
     if (status.role === "follower") queue.clear();
-    if (status.role !== "leader") {
-      this.pipeline = undefined;
-      this.inherited = undefined;
-      return;
+    if (status.role !== "leader") this.leaveOffice();
+    if (!pipeline.isRunning) {
+      pipeline.endBatch();
+      pipeline.settle(state.applied);
     }
+    if (status.role !== "leader") return;
 
     if (this.inherited === undefined) {
       log.flush(); // shows the slots that the election has brought
       this.inherited = log.lastSlot;
+      if (!pipeline.isRunning) pipeline.settle(state.applied);
     }
-    if (!this.pipeline?.settle()) this.pipeline = undefined;
-    this.pipeline?.endBatch();
-    if (this.pipeline && !this.pipeline.flush()) return;
-    if (!queue.size && !this.pipeline?.hasSuspects) return;
+    queue.expire();
+    if (this.hasResumed && !pipeline.flush(outlet)) return;
+    if (pipeline.isRunning || !(queue.size || pipeline.hasSuspects)) return;
     // A call that ran before the inherited effects would only have to run again.
     if (log.delivered < this.inherited || !this.mayRunOrHandOver()) return;
 
-    this.pipeline ??= new Pipeline(this.program, table, state, this.outlet);
-    this.pipeline.startBatch(queue);
+    if (!this.hasResumed) {
+      this.hasResumed = true;
+      pipeline.resume();
+      // A slow call may have cost the last leader its office. If a newer call overtook it here,
+      // that leader's run could never count, and each leader would have to start it again.
+      queue.sortByAge(this.table.alarm?.at ?? 0);
+      if (!pipeline.flush(outlet)) return;
+    }
+    pipeline.runBatch(queue, state.machine, outlet).catch((error: unknown) => {
+      this.crash = { error };
+      outlet.markBusy();
+    });
   }
 
   afterTurn(): void {
@@ -102,12 +120,14 @@ export class Executor implements hooks.Executor {
   }
 
   stop(): void {
+    this.queue.clear();
+    this.pipeline.suspend();
     this.listeners.announce(this.table.changes);
     if (this.mayMissChange) this.listeners.dismiss();
   }
 
-  complete(id: Id, logged: Promise<Outcome>): Promise<Outcome> {
-    return this.answers.complete(id, logged);
+  complete(proposal: Proposal, logged: Promise<Outcome>): Promise<Outcome> {
+    return this.pipeline.answers.complete(proposal, logged);
   }
 
   listen(headers: Record<string, string>): Response {
@@ -117,6 +137,12 @@ export class Executor implements hooks.Executor {
   /** Whether this replica has voted for an entry that it has not applied. */
   private get mayMissChange(): boolean {
     return this.member.log.lastSlot > this.member.state.applied;
+  }
+
+  private leaveOffice(): void {
+    this.inherited = undefined;
+    this.hasResumed = false;
+    this.pipeline.suspend();
   }
 
   private mayRunOrHandOver(): boolean {

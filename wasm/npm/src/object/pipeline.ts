@@ -1,5 +1,8 @@
 // The effects that a leader has made, and that are not chosen yet. Each builds on the one before.
 //
+// They outlast a lost election and sleep, because a method that computes for seconds costs its
+// leader the office. The replica proposes them again if it returns before the state has changed.
+//
 // A method may leave a promise callback behind that uses the storage, and whose write would be lost.
 // So calls run in batches, and a batch is proposed only in the next turn, after those callbacks. If
 // one has used the storage, the batch is dropped, and its calls run again, one in each turn. A call
@@ -9,11 +12,12 @@ import type * as api from "@synodlab/synod";
 import { randomId } from "../replicated/address";
 import { digest } from "../replicated/digest";
 import type { Outlet } from "../replicated/effects";
-import { type Entry, readEntry, writeEntry } from "../replicated/entry";
+import { type Entry, type Id, REMEMBER_MS, readEntry, writeEntry } from "../replicated/entry";
+import type { Machine } from "../replicated/machine";
 import { toBytes } from "../replicated/parts";
-import type { State } from "../replicated/state";
-import { detachAnswer } from "./answers";
+import { Answers } from "./answers";
 import { type Effect, FORMAT_VERSION, toCommands } from "./format";
+import type { Queue, Request } from "./queue";
 import { type Program, Runner } from "./runner";
 import type { Table } from "./table";
 
@@ -21,74 +25,117 @@ export type Call = [method: string, args: unknown[]];
 
 /** Limits the memory of the effects that wait for a slot. */
 const BATCH_ENTRIES = 256;
+/**
+ * The followers must hear from the leader between batches, or they replace it. On Cloudflare, the
+ * clock stands still while code computes, so only the number of calls can end a batch there.
+ */
+const BATCH_MS = 100;
+const BATCH_CALLS = 16;
 
-/** A call that waits at replica `from`, or a tick for the alarm. */
-export interface Request {
-  from: number;
-  entry: Entry;
-  /** The entry as it arrived, because a method may change its arguments. */
-  bytes: Uint8Array;
-  /** It was in a batch that was dropped, and so runs alone. */
-  isSuspect?: boolean;
-  /** The error with which it must fail. */
-  fault?: unknown;
-}
+type Header = Pick<Entry, "id" | "at" | "key" | "effectOf">;
 
 /** The last entry of an effect refers to it. */
 type Outgoing = [api.Command, Pending | undefined];
 
 interface Pending {
+  header: Header;
   effect: Effect;
-  key: string | undefined;
+  isAlarm: boolean;
   /** The slot of the effect's last entry. It is infinite until that has been proposed. */
   slot: number;
 }
 
+function toEntry(header: Header, text: string): api.Command {
+  const data = writeEntry({ ...header, time: Date.now(), version: FORMAT_VERSION }, text);
+  // The core takes only one entry at a time with the same client and sequence number.
+  return { client: randomId(), seq: 0, data };
+}
+
+function toEntries(pending: Pending): Outgoing[] {
+  return toCommands(pending.effect).map((text, i, { length }) => [
+    toEntry(pending.header, text),
+    i === length - 1 ? pending : undefined,
+  ]);
+}
+
 export class Pipeline {
-  private runner: Runner;
+  readonly answers = new Answers();
+  /** A batch has started, and has not ended yet. It may span several turns. */
+  isRunning = false;
+  private runner: Runner | undefined;
   /** The effects by the IDs of their calls, in order, and the idempotency keys among them. */
   private pending = new Map<string, Pending>();
   private keys = new Set<string | undefined>();
+  /** The number of effects that have written a key, including those that are not chosen yet. */
+  private changes = 0;
   /** The entries that wait for a free slot. */
   private outbox: Outgoing[] = [];
-  /** The requests that ran in the last turn, and their entries. */
+  /** The requests of the last batch, and their entries. */
   private batch: Request[] = [];
   private held: Outgoing[] = [];
   private suspects: Request[] = [];
 
   constructor(
-    private program: Program,
+    readonly program: Program,
     private table: Table,
-    private state: State,
-    private outlet: Outlet,
-  ) {
-    this.runner = new Runner(program, table);
-  }
+  ) {}
 
   get hasSuspects(): boolean {
     return this.suspects.length > 0;
   }
 
-  /** Forgets the effects that are chosen. Returns false if the others can no longer be. */
-  settle(): boolean {
+  /** Whether a run of the alarm is finished, and may still be chosen. */
+  get hasAlarm(): boolean {
+    for (const { isAlarm, header } of this.pending.values())
+      if (isAlarm && Date.now() - header.at < REMEMBER_MS) return true;
+    return false;
+  }
+
+  /** Drops all effects, including that of a running call, and the instance that has made them. */
+  clear(): void {
+    this.runner = undefined;
+    this.pending.clear();
+    this.keys.clear();
+    this.outbox = [];
+    this.batch = [];
+    this.held = [];
+    this.suspects = [];
+  }
+
+  /** Forgets what was proposed, because this replica no longer leads. */
+  suspend(): void {
+    this.outbox = [];
+    this.suspects = [];
+    for (const pending of this.pending.values()) pending.slot = Number.POSITIVE_INFINITY;
+  }
+
+  /** Prepares to propose all effects again. */
+  resume(): void {
+    this.outbox = [...this.pending.values()].flatMap(toEntries);
+  }
+
+  /** Forgets the effects that are chosen, and drops the others if they can no longer be. */
+  settle(applied: number): void {
     const { table, pending, runner } = this;
+    if (!runner) return;
     const all = [...pending];
     const chosen = all.findIndex(([, { effect }]) => effect.head === table.head) + 1;
-    for (const [id, { effect, key }] of all.slice(0, chosen)) {
+    for (const [id, { effect, header }] of all.slice(0, chosen)) {
       runner.draft.release(effect.writes);
       pending.delete(id);
-      this.keys.delete(key);
+      this.keys.delete(header.key);
     }
+
     const [next] = pending.values();
-    if (!next) return runner.head === table.head;
-    return next.effect.base === table.head && next.slot > this.state.applied;
+    const isOvertaken = (next?.effect.base ?? runner.head) !== table.head;
+    if (isOvertaken || (next && next.slot <= applied)) this.clear();
   }
 
   /** Proposes the waiting entries, and reports whether the core has taken all of them. */
-  flush(): boolean {
+  flush(outlet: Outlet): boolean {
     while (this.outbox[0]) {
       const [command, pending] = this.outbox[0];
-      const slot = this.outlet.propose(command);
+      const slot = outlet.propose(command);
       if (slot === undefined) return false;
       if (pending) pending.slot = slot;
       this.outbox.shift();
@@ -96,30 +143,41 @@ export class Pipeline {
     return true;
   }
 
-  /** Runs one suspect, or else requests from the queue. */
-  startBatch(queue: Map<string, Request>): void {
+  /** Runs one suspect, or else requests from the queue, each after the one before has ended. */
+  async runBatch(queue: Queue, machine: Machine, outlet: Outlet): Promise<void> {
+    const hasRun = (id: Id) => this.pending.has(String(id)) || Boolean(machine.outcomeOf(id));
+    const endAt = Date.now() + BATCH_MS;
     const suspect = this.suspects.shift();
-    if (suspect) this.add(suspect);
-    for (const [id, request] of suspect ? [] : queue) {
-      if (this.held.length >= BATCH_ENTRIES) break;
-      queue.delete(id);
-      this.add(request);
+    const writers = [...this.pending.values()].filter(({ effect }) => effect.writes.length);
+    this.changes = this.table.changes + writers.length;
+
+    this.isRunning = true;
+    if (suspect) await this.run(suspect, machine, outlet);
+    for (let calls = 0; !suspect && calls < BATCH_CALLS && this.held.length < BATCH_ENTRIES; ) {
+      const request = queue.next(hasRun);
+      if (!request) break;
+      if (hasRun(request.entry.id)) continue;
+
+      await this.run(request, machine, outlet);
+      calls++;
+      if (Date.now() >= endAt) break;
     }
+    this.isRunning = false;
+
     // The next turn must come at once. Besides, an alarm may set the next one for right now, which
     // no request would keep the group awake for.
-    if (suspect || this.held.length) this.outlet.markBusy();
+    if (suspect || this.held.length || queue.size) outlet.markBusy();
   }
 
-  /** Releases or drops the batch of the last turn. */
+  /** Releases or drops the last batch. */
   endBatch(): void {
-    if (this.runner.lateUse) this.dropBatch();
+    if (this.runner?.lateUse) this.dropBatch(this.runner);
     else this.outbox.push(...this.held);
     this.batch = [];
     this.held = [];
   }
 
-  private dropBatch(): void {
-    const { lateUse, refusal } = this.runner;
+  private dropBatch({ lateUse, refusal }: Runner): void {
     const again = this.batch.map(({ from, bytes, isSuspect }) => ({
       from,
       bytes,
@@ -132,44 +190,43 @@ export class Pipeline {
 
     for (const { entry } of this.batch) {
       const id = String(entry.id);
-      this.keys.delete(this.pending.get(id)?.key);
+      this.keys.delete(this.pending.get(id)?.header.key);
       this.pending.delete(id);
     }
     this.runner = new Runner(this.program, this.table);
     for (const { effect } of this.pending.values()) this.runner.adopt(effect);
   }
 
-  private add(request: Request): void {
+  private async run(request: Request, machine: Machine, outlet: Outlet): Promise<void> {
     const { from, entry, fault } = request;
     const { id, at, key, action, command } = entry;
-    const { machine } = this.state;
-    if (this.pending.has(String(id)) || machine.outcomeOf(id)) return;
     const hasKey = key !== undefined;
     // The digest comes first, because the method may change its arguments.
-    const effectOf = hasKey ? digest(command) : "";
-    const header = { id, at, time: Date.now(), version: FORMAT_VERSION, key, effectOf };
-    const enqueue = (text: string, pending?: Pending) => {
-      // The core takes only one entry at a time with the same client and sequence number.
-      const command = { client: randomId(), seq: 0, data: writeEntry(header, text) };
-      this.held.push([command, pending]);
-      if (this.batch.at(-1) !== request) this.batch.push(request);
-    };
+    const header = { id, at, key, effectOf: hasKey ? digest(command) : "" };
     // The entry fetches the key's first outcome. If there is none by then, the call comes again.
-    if (hasKey && (machine.hasKey(key) || this.keys.has(key))) return void enqueue("null");
+    if (hasKey && (machine.hasKey(key) || this.keys.has(key))) {
+      this.batch.push(request);
+      this.held.push([toEntry(header, "null"), undefined]);
+      return;
+    }
 
-    const effect = action
-      ? this.runner.ring(fault)
-      : this.runner.call(...(command as Call), hasKey, fault);
-    if (!effect) return;
-    const answer = hasKey ? undefined : detachAnswer(effect);
+    this.runner ??= new Runner(this.program, this.table);
+    const { runner } = this;
+    const effect = await Promise.resolve(
+      action ? runner.ring(fault) : runner.call(...(command as Call), hasKey, fault),
+    );
+    // A snapshot may have replaced the state in the meantime.
+    if (!effect || runner !== this.runner) return;
+
+    const answer = hasKey ? undefined : this.answers.detach(effect, this.changes);
     if (answer)
-      this.outlet.send(from, { kind: "answer", id, ticket: effect.outcome }, toBytes(answer));
+      outlet.send(from, { kind: "answer", id, ticket: effect.outcome }, toBytes(answer));
+    if (effect.writes.length) this.changes++;
 
-    const pending = { effect, key, slot: Number.POSITIVE_INFINITY };
+    const pending = { header, effect, isAlarm: Boolean(action), slot: Number.POSITIVE_INFINITY };
     this.pending.set(String(id), pending);
     if (hasKey) this.keys.add(key);
-    const commands = toCommands(effect);
-    for (const [i, text] of commands.entries())
-      enqueue(text, i === commands.length - 1 ? pending : undefined);
+    this.batch.push(request);
+    this.held.push(...toEntries(pending));
   }
 }

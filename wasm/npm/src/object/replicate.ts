@@ -18,12 +18,14 @@ import { type Effect, FORMAT_VERSION, type Saved } from "./format";
 import { LateUses } from "./late";
 import { type HibernatingState, hangUp, Listeners } from "./listeners";
 import { type Class, methodsOf } from "./methods";
+import { Pipeline } from "./pipeline";
 import type { Program } from "./runner";
 import { Table } from "./table";
 
 class Machine implements Effects {
   readonly table = new Table();
   private listeners: Listeners;
+  private pipeline: Pipeline | undefined;
 
   constructor(
     private user: Pick<Program, "Class" | "methods">,
@@ -56,7 +58,14 @@ class Machine implements Effects {
       build,
       reportLateUse: (error) => lateUses.report(error),
     };
-    return new Executor(program, this.table, this.listeners, member, outlet, lateUses);
+    this.pipeline ??= new Pipeline(program, this.table);
+    return new Executor(this.pipeline, this.table, this.listeners, member, outlet, lateUses);
+  }
+
+  restore(saved: Saved): void {
+    this.table.restore(saved);
+    // Two backups may have the same head, so the pipeline could not tell that its state is gone.
+    this.pipeline?.clear();
   }
 
   dismissListeners(): void {
@@ -93,7 +102,7 @@ export const replicate = ((Class: Class) => {
     }
 
     restore(saved: unknown): void {
-      this[EFFECTS].table.restore(saved as Saved);
+      this[EFFECTS].restore(saved as Saved);
     }
 
     /** Before compatibility date 2026-04-07, the runtime leaves this half of a socket open. */

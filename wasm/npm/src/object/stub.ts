@@ -2,48 +2,70 @@
 
 import type * as api from "@synodlab/synod";
 import { checkOptions } from "../argument";
+import { prepare } from "../replicated/caller";
 import { connect, KEY, OPTIONS } from "../replicated/client";
-import { UnavailableError } from "../replicated/errors";
 import { resultOf } from "../replicated/outcome";
-import { isTicket } from "./answers";
 import { CallCloner } from "./cloner";
 import type { Call } from "./pipeline";
+import { Sender } from "./sender";
 
 /** `await` and JSON.stringify look for these, and must not cause a call. */
 const NO_METHODS = ["then", "toJSON"];
 
-/** A plain object's stub runs a getter if the caller awaits it. That must not yield a function. */
-function toMethod(name: string, call: (...args: unknown[]) => unknown): object {
-  const then = () => {
-    throw new TypeError(`a stub cannot read the property ${name}; call a method that returns it`);
-  };
-  return Object.assign(call, { then });
+function isOrdinary(name: string | symbol, prototype: object): name is symbol {
+  return typeof name === "symbol" || name === "toJSON" || name in prototype;
 }
+
+/** The members that make a function usable. Its `name` and `length` could pass for data. */
+const FUNCTION = { apply: true, bind: true, call: true };
+
+/**
+ * A plain object's stub can read a property remotely, and must not be replaced by one that yields
+ * undefined. Libraries probe for properties, so this stand-in throws only when it is awaited.
+ */
+function unreadable(problem: string, call?: (...args: unknown[]) => unknown): object {
+  const fail = () => {
+    throw new TypeError(problem);
+  };
+  return new Proxy(call ?? fail, {
+    get(target, name) {
+      if (name === "then") return fail;
+      return isOrdinary(name, FUNCTION) ? Reflect.get(target, name) : unreadable(problem);
+    },
+  });
+}
+
+/** The prototype of a call's promise, which remains a real one. */
+const PENDING_RESULT = new Proxy(Object.create(Promise.prototype), {
+  get: (target, name, promise) =>
+    isOrdinary(name, target)
+      ? Reflect.get(target, name, promise)
+      : unreadable(`a stub cannot read ${name} from a pending result; await the call first`),
+});
 
 export const stub: typeof api.stub = (namespace, name, options = {}) => {
   checkOptions(options, { ...OPTIONS, key: KEY });
   const { key, ...groupOptions } = options;
-  const newCaller = connect(namespace, name, groupOptions);
+  const sender = new Sender(connect(namespace, name, groupOptions));
 
   async function call(command: Call): Promise<unknown> {
-    const caller = newCaller();
-    const deadline = Date.now() + caller.timeoutMs;
-    do {
-      const encoder = new CallCloner(command[0]);
-      const outcome = await caller.submit(command, {
-        key: key ?? undefined,
-        call: true,
-        encoder,
-      });
-      if (!isTicket(outcome)) return resultOf(outcome);
-    } while (Date.now() < deadline);
-    throw new UnavailableError(`group ${name} could not deliver a large result in time`);
+    const value = prepare(command, "command", new CallCloner(command[0]));
+    // A replica would refuse it too, but later calls would wait for it in the meantime.
+    if (!value.exact) throw new TypeError(value.problem);
+    return resultOf(await sender.send({ key: key ?? undefined, call: true, value }));
+  }
+
+  function toMethod(method: string): object {
+    return unreadable(
+      `a stub cannot read the property ${method}; call a method that returns it`,
+      (...args) => Object.setPrototypeOf(call([method, args]), PENDING_RESULT),
+    );
   }
 
   return new Proxy({} as never, {
     get: (target, method) =>
       typeof method === "symbol" || method in target || NO_METHODS.includes(method)
         ? target[method]
-        : toMethod(method, (...args) => call([method, args])),
+        : toMethod(method),
   });
 };

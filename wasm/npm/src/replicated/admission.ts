@@ -4,7 +4,7 @@
 import { type Action, type Id, REMEMBER_MS, writeEntry } from "./entry";
 import { GroupError, otherKind, outdated, Retry } from "./errors";
 import { ALREADY_USED } from "./machine";
-import { type Parcel, unwrapExact, unwrapJson } from "./outcome";
+import { type Outcome, type Parcel, unwrapExact, unwrapJson } from "./outcome";
 import type { Peers } from "./peers";
 import type { State } from "./state";
 
@@ -18,6 +18,10 @@ export interface Proposal {
   action?: Action | undefined;
   /** The command is a call from `stub`. */
   call?: true;
+  /** The earlier call on the same stub that must take effect first. */
+  after?: Id | undefined;
+  /** The ticket of an earlier run of this call, whose answer was lost. See ../object/answers.ts. */
+  repeats?: Outcome | undefined;
   /** The oldest version of the class that may handle the command. */
   needs?: number | undefined;
 }
@@ -38,7 +42,7 @@ export function checkTime({ at }: Proposal, first: boolean, { machine }: State):
 
 /** Returns the entry for a command, or undefined if it is too early to decide. */
 export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Array | undefined {
-  const { id, at, value, key, action, needs = 0 } = proposal;
+  const { id, at, value, key, after, action, needs = 0 } = proposal;
   const { code, machine } = state;
   if (!action && Boolean(proposal.call) !== Boolean(code.effects))
     throw proposal.call
@@ -73,7 +77,7 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
   if (!version) unwrapJson(value, (problem) => code.warn(problem));
   // An action leaves the time alone, so that the timers in a backup run at their own times.
   const time = action ? 0 : Date.now();
-  const header = { id, at, time, version, seed: state.nextSeed(), key, action };
+  const header = { id, at, time, version, seed: state.nextSeed(), key, after, action };
   const command = version ? value.exact : value.json;
   const entry = writeEntry(header, command);
   const initial = state.rehearse(version, action ? undefined : entry);

@@ -15,14 +15,18 @@ export function checkMessage(state: State): Message {
 
 class Chore {
   private task: number | undefined;
+  private leading = false;
   private sendAt = 0;
 
   /** Reports whether to send a message now. `task` identifies the pending work, if there is any. */
   due(task: number | undefined, leading: boolean): boolean {
     const now = Date.now();
     // A follower gives the leader a head start. It steps in if the leader's code is too old.
-    if (task !== this.task) this.sendAt = leading ? now : now + RETRY_MS;
+    if (task !== this.task) this.sendAt = now + RETRY_MS;
+    // A new leader must not wait, or the calls would overtake an alarm that is due.
+    if (leading && (task !== this.task || !this.leading)) this.sendAt = now;
     this.task = task;
+    this.leading = leading;
     if (task === undefined || now < this.sendAt) return false;
     this.sendAt = now + RETRY_MS;
     return true;

@@ -3,7 +3,7 @@
 // the user's code. The package does not export these hooks.
 
 import type * as api from "@synodlab/synod";
-import type { Id } from "./entry";
+import type { Proposal } from "./admission";
 import type { Flags, Frame } from "./links";
 import type { Home, Member } from "./member";
 import type { Outcome } from "./outcome";
@@ -35,6 +35,8 @@ export interface Outlet {
 export interface Executor {
   readonly flag: Flags["build"];
   readonly problems: string[];
+  /** Whether the group must stay awake, even if no request is waiting. */
+  readonly isBusy: boolean;
   /** Handles a frame, or returns false to leave it to the replica. */
   take(from: number, frame: Frame, bytes: Uint8Array): boolean;
   /** Runs the calls that are waiting, and proposes their effects. */
@@ -42,7 +44,7 @@ export interface Executor {
   afterTurn(): void;
   stop(): void;
   /** Waits for the outcome of a call, and puts in an answer that has traveled outside the log. */
-  complete(id: Id, logged: Promise<Outcome>): Promise<Outcome>;
+  complete(proposal: Proposal, logged: Promise<Outcome>): Promise<Outcome>;
   /** Returns the response that opens a listener's connection. */
   listen(headers: Record<string, string>): Response;
 }

@@ -41,6 +41,8 @@ export interface Entry {
   /** The source of the random numbers in `apply`. See seeded.ts. */
   seed?: string | undefined;
   key?: string | undefined;
+  /** The call that must take effect before this one. Only an entry for the leader has it. */
+  after?: Id | undefined;
   action?: Action | undefined;
   command?: unknown;
   /**

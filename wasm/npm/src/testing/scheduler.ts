@@ -16,6 +16,8 @@ export interface Host {
 export class Actor {
   /** A stopped actor gets no more events. */
   stopped = false;
+  /** The actor computes until this time, so its events wait. */
+  busyUntil = 0;
   readonly timers = new Set<Task>();
   /** The open WebSockets, and the requests that this actor has not answered yet. */
   readonly connections = new Set<{ sever(): void }>();
@@ -96,6 +98,8 @@ export class Scheduler {
           this.#onTask = resume;
         });
         await promiseCallbacks();
+      } else if (task.actor && task.at < task.actor.busyUntil) {
+        this.at(task.actor.busyUntil, () => task.canceled || task.run(), task.actor);
       } else if (!task.canceled && !task.actor?.stopped) {
         simultaneous = task.at === this.now ? simultaneous + 1 : 0;
         if (simultaneous > MAX_SIMULTANEOUS) throw new Error("the run is in an endless loop");

@@ -1,0 +1,68 @@
+// The calls that wait for the leader to run them. Any of them may be dropped, because the replicas
+// at which they wait send them again.
+
+import { ATTEMPT_MS } from "../replicated/address";
+import type { Entry, Id } from "../replicated/entry";
+import { MAX_REQUESTS } from "../replicated/requests";
+
+/** A call that waits at the replica `from`, or a tick for the alarm. */
+export interface Request {
+  from: number;
+  entry: Entry;
+  /** The entry as it arrived, because a method may change its arguments. */
+  bytes: Uint8Array;
+  /** It was in a batch that was dropped, and so runs alone. */
+  isSuspect?: boolean;
+  /** The error with which it must fail. */
+  fault?: unknown;
+}
+
+export class Queue {
+  private waiting = new Map<string, Request>();
+  /** The calls that have overtaken an earlier call on their stub, by the ID of that call. */
+  private early = new Map<string, { request: Request; since: number }>();
+
+  get size(): number {
+    return this.waiting.size;
+  }
+
+  add(from: number, entry: Entry, bytes: Uint8Array): void {
+    if (this.waiting.size + this.early.size < 3 * MAX_REQUESTS)
+      this.waiting.set(String(entry.id), { from, entry, bytes });
+  }
+
+  /** Removes and returns the first request that need not wait for another. */
+  next(hasRun: (id: Id) => boolean): Request | undefined {
+    for (const [id, request] of this.waiting) {
+      this.waiting.delete(id);
+      const { after } = request.entry;
+      if (after && !hasRun(after)) {
+        this.early.set(String(after), { request, since: Date.now() });
+        continue;
+      }
+
+      const follower = this.early.get(id)?.request;
+      this.early.delete(id);
+      if (follower) this.waiting.set(String(follower.entry.id), follower);
+      return request;
+    }
+    return undefined;
+  }
+
+  /** Drops the calls that have waited in vain for an earlier one. */
+  expire(): void {
+    for (const [id, { since }] of this.early)
+      if (Date.now() - since >= ATTEMPT_MS) this.early.delete(id);
+  }
+
+  /** Puts the oldest requests first. A tick is as old as its alarm. */
+  sortByAge(alarmAt: number): void {
+    const timeOf = ({ entry }: Request) => (entry.action ? alarmAt : entry.at);
+    this.waiting = new Map([...this.waiting].sort(([, a], [, b]) => timeOf(a) - timeOf(b)));
+  }
+
+  clear(): void {
+    this.waiting.clear();
+    this.early.clear();
+  }
+}

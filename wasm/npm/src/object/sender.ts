@@ -1,0 +1,128 @@
+// Sends the calls of one stub so that those which succeed take effect in the order of their making.
+//
+// Each call leaves at once, and names the last earlier call that is still open. The leader runs it
+// only after that one. No call waits for another's promise, because requests may share a stub, and
+// the promises and timers of a request that has ended never fire.
+
+import { ATTEMPT_MS, withTimeout } from "../replicated/address";
+import type { Proposal } from "../replicated/admission";
+import { type Attempt, HEDGE_MS } from "../replicated/call";
+import { type Caller, newId } from "../replicated/caller";
+import { GroupError, UnavailableError } from "../replicated/errors";
+import { isFailure, type Outcome } from "../replicated/outcome";
+import { isTicket } from "./answers";
+
+/** How long a call looks for a large answer before it runs again. */
+const SEARCH_MS = 1500;
+
+/** A call's place in the order. */
+class Place {
+  readonly id = newId();
+  /** Whether the call may still succeed although it has not taken effect yet. */
+  isOpen = true;
+  /** A later call has stopped waiting for this one, which therefore must not succeed. */
+  isOvertaken = false;
+  /** Sends the call to one replica. Any request can use it. */
+  attempt: Attempt<Outcome> | undefined;
+  attemptedAt = 0;
+
+  constructor(
+    public previous: Place | undefined,
+    readonly deadline: number,
+  ) {}
+
+  /** Returns the last earlier call that is still open. */
+  findPrevious(): Place | undefined {
+    for (; this.previous; this.previous = this.previous.previous) {
+      const { previous } = this;
+      if (!previous.isOpen) continue;
+      if (Date.now() < previous.deadline) break;
+      // If its request has ended, the call will never notice that its time is up.
+      previous.isOvertaken = true;
+    }
+    return this.previous;
+  }
+
+  /** Sends the earlier calls again if they have gone quiet, because their requests may have ended. */
+  resendEarlier(node: number, signal: AbortSignal, quietMs: number): void {
+    for (let call = this.findPrevious(); call; call = call.findPrevious()) {
+      // A call that is still being sent takes care of those before it.
+      if (Date.now() - call.attemptedAt < quietMs) return;
+      // This call's own attempt fails too if the replica cannot be reached.
+      call.attempt?.(node, signal).catch(() => undefined);
+    }
+  }
+}
+
+type Draft = Omit<Proposal, "id" | "at">;
+
+export class Sender {
+  private last: Place | undefined;
+
+  constructor(private newCaller: () => Caller) {}
+
+  async send(draft: Draft): Promise<Outcome> {
+    const caller = this.newCaller();
+    const deadline = Date.now() + caller.timeoutMs;
+    let repeats: Outcome | undefined;
+    do {
+      const place = new Place(repeats ? undefined : this.last, deadline);
+      if (!repeats) this.last = place;
+      const outcome = await deliver(caller, place, { ...draft, repeats });
+      if (!isTicket(outcome)) return outcome;
+      // The keys have changed since the first run, perhaps through a later call on this stub.
+      if (outcome === repeats) break;
+      // The answer is lost. The call has changed nothing, so it may run again, but if later calls
+      // have overtaken it, then only on the same keys.
+      if (this.last !== place) repeats ??= outcome;
+    } while (Date.now() < deadline);
+    throw new UnavailableError(`group ${caller.name} could not deliver a large result in time`);
+  }
+}
+
+async function deliver(caller: Caller, place: Place, draft: Draft): Promise<Outcome> {
+  const proposal = caller.stamp({ ...draft, id: place.id });
+  const attempt = caller.attemptFor(proposal);
+  place.attempt = async (node, signal) => {
+    place.attemptedAt = Date.now();
+    proposal.after = place.findPrevious()?.id;
+    const outcome = await attempt(node, signal);
+    place.isOpen = false;
+    // Unlike a failure, a result has certainly come from the log, and so after all earlier calls.
+    if (!isFailure(outcome)) place.previous = undefined;
+    return outcome;
+  };
+
+  try {
+    const outcome = await caller.callAny((node, signal) => {
+      place.resendEarlier(node, signal, Math.min(HEDGE_MS, caller.timeoutMs / 4));
+      const answer = place.attempt!(node, signal);
+      // The replica would go on waiting for a call that has timed out, so tell it at once.
+      const remainingMs = (place.previous?.deadline ?? Number.POSITIVE_INFINITY) - Date.now();
+      return remainingMs < HEDGE_MS + ATTEMPT_MS ? withTimeout(remainingMs, answer) : answer;
+    });
+    if (place.isOvertaken)
+      throw new UnavailableError(`group ${caller.name} did not complete the call in time`);
+    if (!isTicket(outcome) || outcome === draft.repeats) return outcome;
+    const searchMs = Math.min(SEARCH_MS, (place.deadline - Date.now()) / 2);
+    // With a new route, a replica that lacks the answer is not avoided in later calls.
+    return await findAnswer(caller.withNewRoute(searchMs), attempt, outcome);
+  } finally {
+    place.isOpen = false;
+    place.attempt = undefined;
+  }
+}
+
+/** Asks the replicas for the answer that a ticket stands for. Returns the ticket if none has it. */
+function findAnswer(
+  caller: Caller,
+  attempt: Attempt<Outcome>,
+  ticket: Outcome,
+): Promise<Outcome> {
+  const ask: Attempt<Outcome> = async (node, signal) => {
+    const outcome = await attempt(node, signal);
+    if (isTicket(outcome)) throw new GroupError("refused", "the replica lacks the answer");
+    return outcome;
+  };
+  return caller.callAny(ask).catch(() => ticket);
+}
