@@ -1,6 +1,6 @@
 // A run of the simulation for a class from `replicate`. Its rounds and faults are those of trial.ts.
 
-import { type replicate, stub } from "@synodlab/synod";
+import { type replicate, type Stub, stub } from "@synodlab/synod";
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
 import { LATE_USE } from "../object/late";
@@ -11,13 +11,15 @@ import type { Outcome } from "./history";
 import { watchCallbacks } from "./late";
 import type { Code, SimulatedObject } from "./object";
 import { type Request, recorded } from "./recorded";
-import { Runs } from "./runs";
+import { type Run, Runs } from "./runs";
 import { type Plan, runTrial, SimulationError, Trial } from "./trial";
 
 /** The second size needs the route for large answers, and the third needs several entries. */
 const PADDINGS: number[] = [...Array(10).fill(0), 2000, 21_000];
 
 const FIRST_CALLS = 10;
+/** The pauses between calls that share a stub. The last one outlasts a first attempt. */
+const PAUSES_MS = [0, 0, 10, 100, 600];
 
 type Recorded = InstanceType<ReturnType<typeof recorded>>;
 
@@ -28,44 +30,69 @@ class ObjectCallers extends Callers {
   #calls = 0;
 
   override async probe(): Promise<void> {
-    if (!(await this.#call([], 30_000))) throw new Error("the group answers no calls");
+    if (!(await this.#callAlone([], 30_000))) throw new Error("the group answers no calls");
   }
 
-  override propose(timeoutMs: number): Promise<boolean> {
-    const workload = this.workload as unknown as api.ObjectWorkload;
-    const call: unknown[] = [...workload.call(this.platform.random)];
-    const method = String(call[0]);
-    // During a deploy, the running class may rightly lack a method, but the workload's own may not.
-    if (!isCallable(methodsOf(workload.class as Class), method))
-      this.history.fail(missingMethod(workload.class.name, method));
-    return this.#call(call, timeoutMs);
+  override async propose(timeoutMs: number): Promise<boolean> {
+    const { platform, runs } = this;
+    if (platform.random.chance(0.8)) return this.#callAlone(this.#nextCall(), timeoutMs);
+
+    const client = stub<Recorded>(platform.namespace, this.groupName, { timeoutMs });
+    const calls = [this.#send(client, this.#toRequest(this.#nextCall()))];
+    for (let more = 1 + platform.random.below(3); more > 0; more--) {
+      const pauseMs = platform.random.pick(PAUSES_MS);
+      if (pauseMs) await platform.sleep(pauseMs);
+      calls.push(this.#send(client, this.#toRequest(this.#nextCall())));
+    }
+    const answered = (await Promise.all(calls)).filter((run) => run !== undefined);
+    runs.checkOrder(answered);
+    for (const { outcome, wrote } of answered) this.#count(outcome, wrote);
+    return answered.length > 0;
   }
 
   protected override async read(timeoutMs: number): Promise<void> {
     await this.propose(timeoutMs);
   }
 
-  /** Makes a call, and reports whether it was answered. */
-  async #call(call: unknown[], timeoutMs: number): Promise<boolean> {
+  #nextCall(): unknown[] {
+    const workload = this.workload as unknown as api.ObjectWorkload;
+    const call: unknown[] = [...workload.call(this.platform.random)];
+    const method = String(call[0]);
+    // During a deploy, the running class may rightly lack a method, but the workload's own may not.
+    if (!isCallable(methodsOf(workload.class as Class), method))
+      this.history.fail(missingMethod(workload.class.name, method));
+    return call;
+  }
+
+  #toRequest(call: unknown[]): Request {
+    return { id: String(++this.#calls), call, padding: this.platform.random.pick(PADDINGS) };
+  }
+
+  /** Makes a call on a stub of its own, and reports whether it was answered. */
+  async #callAlone(call: unknown[], timeoutMs: number): Promise<boolean> {
     const { platform, runs } = this;
-    const [id, { floor }] = [String(++this.#calls), runs];
-    const request: Request = { id, call, padding: platform.random.pick(PADDINGS) };
+    const [request, { floor }] = [this.#toRequest(call), runs];
     // With an idempotency key, a repeated call must get the same run.
-    const key = platform.random.chance(0.2) ? id : undefined;
+    const key = platform.random.chance(0.2) ? request.id : undefined;
     const client = stub<Recorded>(platform.namespace, this.groupName, { timeoutMs, key });
-    let answered = false;
-    for (let copies = key ? 2 : 1; copies > 0; copies--) {
-      const answer = await client.call(request).then(
-        ({ number, result }): [number, Outcome] => [number, { result }],
-        (error) => this.#toAnswer(error),
-      );
-      if (!answer) continue;
-      const { outcome, wrote } = runs.answered(id, floor, ...answer);
-      // The report leaves out the probes, which always succeed.
-      if (!answered && call.length) this.#count(outcome, wrote);
-      answered = true;
-    }
-    return answered;
+    let run = await this.#send(client, request, floor);
+    if (key) run = (await this.#send(client, request, floor)) ?? run;
+    // The report leaves out the probes, which always succeed.
+    if (run && call.length) this.#count(run.outcome, run.wrote);
+    return run !== undefined;
+  }
+
+  /** Returns the run that has answered a call, if one has. */
+  async #send(
+    client: Stub<Recorded>,
+    request: Request,
+    floor = this.runs.floor,
+  ): Promise<Run | undefined> {
+    const answer = await client.call(request).then(
+      ({ number, result }): [number, Outcome] => [number, { result }],
+      (error) => this.#toAnswer(error),
+    );
+    return answer && this.runs.answered(request.id, floor, ...answer);
   }
 
   #count(outcome: Outcome, wrote: boolean): void {

@@ -1,4 +1,4 @@
-// Checks that the calls to a class from `replicate` are linearizable.
+// Checks that the calls to a class from `replicate` are linearizable, and keep each stub's order.
 //
 // Each run of a method names the last run that wrote the state which it saw, so the runs form a
 // tree. An answer shows that a run has counted, and with it all its ancestors. The runs that count
@@ -69,6 +69,15 @@ export class Runs {
       deploy: Math.max(this.floor.deploy, run.deploy),
     };
     return run;
+  }
+
+  /** Checks the runs that have answered the calls on one stub, in the order of those calls. */
+  checkOrder(answered: Run[]): void {
+    for (const [i, later] of answered.slice(1).entries()) {
+      const earlier = answered[i]!;
+      if ((later.parent?.position ?? 0) < earlier.position)
+        this.history.fail(`${describe(later)} overtook ${describe(earlier)} on the same stub`);
+    }
   }
 
   #count(last: Run): void {
