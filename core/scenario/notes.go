@@ -12,7 +12,7 @@ import (
 // file finds the notes that may be false, so that pictures and captions can leave them out. The
 // trace keeps every note, because links depend on its hash.
 
-// maxBaselineRunSteps limits the second run that failsWithoutUserActions makes.
+// maxBaselineRunSteps limits the second run that solvesExercise makes.
 const maxBaselineRunSteps = 20_000
 
 // staleNoteEvents returns, in order, the events of the notes that were written for a
@@ -70,10 +70,9 @@ func (r *Run) lastEventMatchingNotes(lastNote int) int {
 	case r.hasUnmetExpectation() && (opening >= 0 || acted == never):
 		// The notes up to `open here` set the scene, which is true however the run ends.
 		return min(acted, opening)
-	case r.hasUnmetExpectation() || acted == never || acted < opening:
+	case r.hasUnmetExpectation() || acted == never:
 		return acted
-	case r.failsWithoutUserActions(lastNote):
-		// The scenario is an exercise, and the actions have solved it.
+	case r.solvesExercise(lastNote, acted):
 		return never
 	}
 	// The expectations hold either way, so they do not show that the notes survived the actions.
@@ -92,9 +91,10 @@ func (r *Run) hasUnmetExpectation() bool {
 	})
 }
 
-// failsWithoutUserActions reports whether the scenario misses an expectation when it runs without
-// the user's actions that follow the statement with index lastNote.
-func (r *Run) failsWithoutUserActions(lastNote int) bool {
+// solvesExercise reports whether the scenario misses an expectation when it runs without the user's
+// actions that follow the statement with index lastNote, and whether those leave its opening alone.
+// The first of them comes after the event acted.
+func (r *Run) solvesExercise(lastNote, acted int) bool {
 	if r.err != nil || r.isControlExperiment || len(r.searches) > 0 {
 		return false
 	}
@@ -102,5 +102,10 @@ func (r *Run) failsWithoutUserActions(lastNote int) bool {
 	tail := slices.DeleteFunc(slices.Clone(r.statements[lastNote+1:]), isUserAction)
 	s.Body = slices.Concat(r.statements[:lastNote+1], tail)
 	plain, err := Begin(&s, Setup{Finals: r.earlierCaseFinalStates})
-	return err == nil && plain.Advance(maxBaselineRunSteps) && plain.hasUnmetExpectation()
+	if err != nil || !plain.Advance(maxBaselineRunSteps) {
+		return false
+	}
+	// Take the opening from the plain run. If `open here` waits for a time, an action at the event
+	// that is shown first runs before that time, and so moves the opening of this run.
+	return plain.hasUnmetExpectation() && acted >= plain.firstDisplayedEvent()
 }

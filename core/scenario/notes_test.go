@@ -51,3 +51,14 @@ func TestDiagramHidesCaptionsOnceTheRunDepartsFromItsScript(t *testing.T) {
 		})
 	}
 }
+
+func TestMoveAtATimedOpeningWithoutACaptionSolvesTheExercise(t *testing.T) {
+	f, err := scenario.Parse("", "protocol single-server\nservers S1\nclients C1\nC1 sends m1\n"+
+		"after 1ms open here\nwhen quiet note \"Closing\"\nat event 1 crash S1\nexpect S1 is down\n",
+		scenario.Known())
+	require.NoError(t, err)
+	r, err := scenario.First(f, scenario.Choice{})
+	require.NoError(t, err)
+	require.Equal(t, 2, r.OpenAt, "the crash has moved the opening")
+	require.Empty(t, r.Words("").Withheld)
+}
