@@ -118,7 +118,8 @@ func TestCriticalConditionsThatDoNotFitAreNamed(t *testing.T) {
 	c := newScriptedCluster()
 	var names []health.Name
 	for _, k := range health.Table {
-		if k.IsRecorded() && k.Severity == health.Critical && k.Name != health.NotBootstrapped {
+		isNormalWait := k.Name == health.NotBootstrapped || k.Name == health.AwaitingVote
+		if k.IsRecorded() && k.Severity == health.Critical && !isNormalWait {
 			names = append(names, k.Name)
 			c.suffer(2, k.Name, 2*time.Second)
 		}

@@ -61,6 +61,21 @@ func TestClusterLaneRepeatsOnlyTheLeadersCriticalConditions(t *testing.T) {
 	require.Equal(t, "machine_stuck at the leader for 7.0 s, from 10:09:05.0", cluster.Rows[1].Captions[0].Text)
 }
 
+func TestWaitForAVoteIsCriticalOnlyWhileItLasts(t *testing.T) {
+	c := newScriptedCluster()
+	c.run(5 * time.Second)
+	c.suffer(2, health.AwaitingVote, 7*time.Second)
+	row := c.timeline(t).Lanes[2].Rows[1]
+	require.Equal(t, timeline.Warning, row.Bands[0].Kind)
+	require.Equal(t, "waits for its vote for 7.0 s, from 10:09:05.0 until the end", row.Captions[0].Text)
+	require.NotContains(t, c.accountText(), health.AwaitingVote)
+
+	c.record(2, "note", `,"note":"says: this new disk will get the vote","condition":"awaiting_vote"`)
+	c.run(5 * time.Second)
+	require.Equal(t, timeline.Critical, c.timeline(t).Lanes[2].Rows[1].Bands[0].Kind)
+	require.Contains(t, c.accountText(), health.AwaitingVote)
+}
+
 func TestConditionAboutAPeerIsInThatPeersLane(t *testing.T) {
 	c := newScriptedCluster()
 	c.record(1, "note", `,"note":"says: node 3 has lost log records","condition":"lost_records 3"`)

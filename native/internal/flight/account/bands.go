@@ -27,6 +27,8 @@ type Band struct {
 	IsOfLeader bool
 	// IsReplaced marks the silence for which a leader was replaced, in a band of the kind Unheard.
 	IsReplaced bool
+	// IsRecovery marks the finished wait of a new disk for its vote.
+	IsRecovery bool
 	// Typical is the median time of the slow commands, in a band of the kind Slow.
 	Typical Time
 	// These say that the true span may be longer or shorter than the band.
@@ -334,11 +336,13 @@ func (h *History) bandsOfEpisodes(lane uint8, episodes []*episode) (all []Band) 
 	uncertain := unite(possible)
 
 	kind := timeline.Warning
-	if episodes[0].severity() == health.Critical {
+	isRecovery := areRecovery(episodes)
+	if episodes[0].severity() == health.Critical && !isRecovery {
 		kind = timeline.Critical
 	}
 	for _, s := range certain {
 		b := newBand(lane, kind, s)
+		b.IsRecovery = isRecovery
 		b.MayBeLonger = beganEarlier[s.from] || uncertain.contains(s.to)
 		all = append(all, b)
 	}

@@ -57,6 +57,14 @@ func (e *episode) severity() health.Severity {
 	return e.name.Kind().Severity
 }
 
+// areRecovery reports whether the episodes are only a new disk's wait for its vote, which has ended.
+// That condition is critical while it lasts, but in hindsight it is the normal end of a repair.
+func areRecovery(episodes []*episode) bool {
+	return !slices.ContainsFunc(episodes, func(e *episode) bool {
+		return e.name != health.AwaitingVote || e.end != cleared
+	})
+}
+
 func (e *episode) isBrief() bool {
 	hasEnded := e.end == cleared || e.end == endsWithProcess
 	return hasEnded && !e.beganEarlier && e.length() < minEpisode

@@ -28,6 +28,8 @@ func (b *Band) name() string {
 	switch {
 	case b.Condition != "" && b.Kind == timeline.Unknown:
 		return b.Condition + " may last"
+	case b.IsRecovery:
+		return "waits for its vote"
 	case b.IsOfLeader:
 		return b.Condition + " at the leader"
 	case b.Condition != "" && b.IsHearsay:
@@ -140,7 +142,7 @@ func meaningOf(b *Band) string {
 	const maxBytes = 80
 	k := health.Name(b.Condition).Kind()
 	// The leader's own lane explains the copy of its condition.
-	if k.Name == "" || b.Kind == timeline.Unknown || b.IsOfLeader {
+	if k.Name == "" || b.Kind == timeline.Unknown || b.IsOfLeader || b.IsRecovery {
 		return ""
 	}
 

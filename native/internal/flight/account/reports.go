@@ -91,7 +91,9 @@ func (h *History) reportFact(r *report) *fact {
 	}
 
 	closing := h.extentOf(r)
-	if first.name != "" {
+	// The name leads to a remedy in the manual, and a recovery needs none.
+	isRecovery := areRecovery(r.episodes)
+	if first.name != "" && !isRecovery {
 		closing = " (" + string(first.name) + ")" + closing
 	}
 
@@ -109,7 +111,7 @@ func (h *History) reportFact(r *report) *fact {
 		count:      len(r.episodes),
 		condition:  first.name,
 		isFault:    isFault,
-		isCritical: isFault && first.severity() == health.Critical,
+		isCritical: isFault && first.severity() == health.Critical && !isRecovery,
 	}
 }
 
