@@ -341,6 +341,10 @@ func writeLessons(source, out string) error {
 	if err != nil {
 		return err
 	}
+	for i := range paths {
+		paths[i].AddGestures()
+	}
+
 	files, err := filepath.Glob(filepath.Join(source, "lessons", "*-*.md")) // in the order of paths
 	if err != nil {
 		return err

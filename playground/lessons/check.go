@@ -23,6 +23,9 @@ var (
 
 const missingOpenHereMessage = "the run must reach an `open here` line, where the learner joins it"
 
+const noGestureMessage = "a student cannot make this move with one click at `open here`; " +
+	"act on one node or on one message in flight, as in `crash Oslo` or `lose accept Ann -> Rome`"
+
 // A finishedRun is the finished run of a script.
 type finishedRun struct {
 	*scenario.Run
@@ -103,10 +106,16 @@ func (pl *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun)
 	}
 
 	pl.checkRunOutcome(moved, p.lineByField["run"], "this does not hold after the move")
-	if len(moved.unmetExpectations()) == 0 {
-		pl.checkInstruction(p, plain)
-		pl.checkAlternativeSolutions(p, plain, moved)
+	if len(moved.unmetExpectations()) > 0 {
+		return
 	}
+
+	if gesture, err := pl.gestureOf(plain, p.Deed); err != nil {
+		pl.reportScriptErrors(scenarioScript{move}, err)
+	} else if gesture == nil {
+		pl.addError(move.number, noGestureMessage)
+	}
+	pl.checkAlternativeSolutions(p, plain, moved)
 }
 
 // checkRunOutcome checks that a run reaches a conclusion which its expectations support.

@@ -50,6 +50,7 @@ func TestBuiltInLessonsCauseNoErrorOrWarningInTheLessonEditor(t *testing.T) {
 		}
 		path, err := Parse(text)
 		require.NoError(t, err)
+		path.AddGestures()
 		require.Equal(t, path, r.Path)
 	})
 }
@@ -81,7 +82,8 @@ func TestLessonShowsItsConclusionOnlyWhenItsExpectationsHold(t *testing.T) {
 				require.True(t, drawsConclusion(moved), "%s with its move", p.Name)
 			}
 			misses := 0
-			for _, move := range plain.possibleStudentActions() {
+			for _, offered := range plain.menuOffers() {
+				move := offered.statement
 				other, err := d.simulateStudentAction(plain, move)
 				if err == nil && (len(other.unmetExpectations()) > 0 || p.Deed == "") {
 					misses++
@@ -118,12 +120,7 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 		{"Right:", strings.Repeat("Wrong: A. Because: B.\n", 7) + "Right:", 17, "at most 8"},
 		{"Right:", watch + "expect Oslo is down\n```\nRight:", 13, "does not hold"},
 		{"Right:", watch + "```\nRight:", 12, "needs an `expect`"},
-		{"Do:", "", 34, "must be used together"},
-		{"*Crash*", "*Pause*", 13, "asks for `pause Oslo`"},
-		{"Click Oslo", "Click Ben", 13, "asks for `crash Ben`"},
-		{"*Crash*", "*Kill*", 13, "no entry *Kill*; for the move `crash Oslo`, write *Crash*"},
-		{"*Crash*", "*Drop*", 13, "no entry *Drop*"},
-		{"*Crash*", "Crash", 13, "names no menu entry"},
+		{"```move\ncrash Oslo\n```", "", 13, "needs a `move` block"},
 		{"Goal:", "", 1, "needs a `Goal:`"},
 		{"So:", "Goal:", 17, "already has its `Goal` in line 15"},
 		{"Rows:", "row:", 19, "did you mean `Rows:`"},
@@ -155,23 +152,6 @@ func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 			require.Equal(t, c.line, problems[0].Line)
 		})
 	}
-}
-
-func TestInstructionThatLeadsToTheGoalPasses(t *testing.T) {
-	for _, instruction := range []string{
-		"Which server is it? Click it, and choose **crash.**",
-		"Of 2 * 1 nodes, do not click Ben. Click `Oslo`, and choose *Crash*, not *Pause*.",
-		"Click Oslo, and choose *Crash and wipe the disk*.",
-	} {
-		r := checkLesson(t,
-			strings.Replace(templatePage(t), "Click Oslo, and choose *Crash*.", instruction, 1))
-		require.Empty(t, slices.Concat(r.Errors, r.Warnings), instruction)
-	}
-}
-
-func TestLessonWithAWrongInstructionStillOpensFromItsLink(t *testing.T) {
-	_, err := Parse(strings.Replace(templatePage(t), "*Crash*", "*Pause*", 1))
-	require.NoError(t, err)
 }
 
 func TestStoredLessonWithAWrappedOrQuotedScenarioStillOpens(t *testing.T) {

@@ -5,7 +5,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// AppendJSON parses a lesson as Parse does, and appends the result for the playground:
+// AppendJSON parses a lesson as Parse does, adds its gestures, and appends
+// the result for the playground:
 //
 //	{"path":{…},"errors":[{"line":1,"col":1,"text":"…"}],"warnings":[]}
 //
@@ -16,6 +17,7 @@ func AppendJSON(dst []byte, text string, check bool) []byte {
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '{')
 	if path, err := d.toLearningPath(""); err == nil {
+		path.AddGestures()
 		w.Open("path", '{')
 		w.String("name", path.Name)
 		w.String("title", path.Title)
@@ -58,6 +60,20 @@ func writePageJSON(w *trace.JSONWriter, p *Page) {
 	w.String("goal", p.Goal)
 	w.String("run", p.Run)
 	w.String("deed", p.Deed)
+
+	if g := p.Gesture; g != nil {
+		w.Open("gesture", '{')
+		w.String("entry", g.Entry)
+		if g.Node != "" {
+			w.String("node", g.Node)
+		}
+		if g.Message != 0 {
+			w.Int("message", int64(g.Message))
+			w.String("from", g.From)
+			w.String("to", g.To)
+		}
+		w.Close('}')
+	}
 
 	if len(p.Numbers) > 0 {
 		w.Open("numbers", '[')

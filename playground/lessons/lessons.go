@@ -53,8 +53,8 @@ type Page struct {
 	So  string `json:"so"`
 	// Question is asked before the run is played. It may be nil.
 	Question *Question `json:"question,omitempty"`
-	// Do is the instruction that asks the learner to make a move, if the page has one. Goal
-	// describes the result that the move should have.
+	// Do is the teacher's text about the page's move, and may be empty. Goal describes the result
+	// that the move should have.
 	Do   string `json:"do"`
 	Goal string `json:"goal"`
 	// Rows selects the protocol variables that are shown beside each node. Each entry is the name
@@ -76,6 +76,8 @@ type Page struct {
 	// Deed is the correct move, as a scenario statement. Applying it at the scenario's `open here`
 	// line meets the goal. It is empty if the page has no move.
 	Deed string `json:"deed"`
+	// Gesture is the click that makes that move. Only AddGestures sets it.
+	Gesture *Gesture `json:"gesture,omitempty"`
 }
 
 // Question asks the learner to predict the run, or to decide what a node does next.

@@ -133,6 +133,7 @@ func FuzzParse(f *testing.F) {
 			require.NotEmpty(t, r.Errors)
 			return
 		}
+		path.AddGestures()
 		require.Equal(t, path, r.Path)
 		for _, page := range path.Pages {
 			require.Regexp(t, "^title .*\nabout "+customLessonNotice+"\n", page.Run)

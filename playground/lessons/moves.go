@@ -3,29 +3,15 @@ package lessons
 import (
 	"slices"
 
-	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/trace"
-)
-
-// The actions that the menus of a lesson's picture offer.
-var (
-	messageMenuActions = []scenario.Deed{
-		scenario.DeedLose,
-		scenario.DeedDuplicate,
-		scenario.DeedHold,
-		scenario.DeedDeliver,
-	}
-	nodeMenuActions = []scenario.Deed{
-		scenario.DeedCrash, scenario.DeedRestart, scenario.DeedWipe,
-		scenario.DeedPause, scenario.DeedResume, scenario.DeedLead,
-	}
 )
 
 // checkAlternativeSolutions tries every move that a learner can make in place of the page's own.
 // Any move that meets the expectations shows the conclusion, so it should end in the same picture.
 func (pl *parsedLesson) checkAlternativeSolutions(p *pageSource, plain, intended *finishedRun) {
 	wanted := intended.finalState(p.Page)
-	for _, move := range plain.possibleStudentActions() {
+	for _, offered := range plain.menuOffers() {
+		move := offered.statement
 		// Leave enough steps for the checks that every page has to pass.
 		if pl.simStepsUsed > maxSimStepsPerLesson/2 {
 			pl.addWarning(p.lineByField["move"],
@@ -55,27 +41,6 @@ func (pl *parsedLesson) simulateStudentAction(plain *finishedRun,
 		return nil, err
 	}
 	return pl.simulate(s)
-}
-
-// possibleStudentActions returns the statement for each action that is possible when the page
-// opens.
-func (r *finishedRun) possibleStudentActions() (all []string) {
-	add := func(actions []scenario.Deed, subject uint32) {
-		for _, action := range actions {
-			if move := r.Statement(action, r.firstShownEvent, subject); move != "" {
-				all = append(all, move)
-			}
-		}
-	}
-	for node := range r.Nodes() {
-		add(nodeMenuActions, uint32(node))
-	}
-	for _, e := range r.Log.Records[:r.firstShownEvent+1] {
-		if e.Kind == trace.Send {
-			add(messageMenuActions, e.Message)
-		}
-	}
-	return all
 }
 
 // finalState describes the end of the run as the page draws it: which nodes are up, and the

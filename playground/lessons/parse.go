@@ -211,9 +211,8 @@ func (pl *parsedLesson) validatePage(p *pageSource) {
 	if len(p.mainScript) == 0 {
 		pl.addError(p.headingLine, "the page needs a `run` block")
 	}
-	if (p.Do == "") != (p.Deed == "") {
-		pl.addError(cmp.Or(p.lineByField["Do"], p.lineByField["move"]),
-			"`Do:` and the `move` block must be used together")
+	if p.Do != "" && p.Deed == "" {
+		pl.addError(p.lineByField["Do"], "`Do:` needs a `move` block")
 	} else if p.Question == nil && p.Deed == "" && !p.isExercise() {
 		pl.addError(p.headingLine, "the page needs a question or a move")
 	}

@@ -173,11 +173,19 @@ func nodeJS(name string) string {
 	return `document.querySelector("#nodes [aria-label*=' ` + name + ` ('] :is(.disc, .box)")`
 }
 
+// statedEntry returns the menu entry that the page tells the learner to choose.
+func (p *tab) statedEntry() string {
+	p.t.Helper()
+	p.wait(element(".gesture b"))
+	return p.text(".gesture b")
+}
+
 // makeMove follows a page's instruction.
 func (p *tab) makeMove(v viewport, page lessons.Page) {
 	p.t.Helper()
+	entry := p.statedEntry()
 	p.tap(v, targetJS(page))
-	p.tap(v, menuEntry(strings.Split(page.Do, "*")[1]))
+	p.tap(v, menuEntry(entry))
 	p.wait(`document.querySelector(".lesson.met")`)
 }
 
@@ -211,7 +219,7 @@ func followLessonPath(t *testing.T, v viewport, path lessons.Path) *tab {
 			right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
 			p.tap(v, answerOption(right))
 		}
-		if page.Do != "" {
+		if page.Deed != "" {
 			p.wait(fullyVisible(".do"))
 			p.makeMove(v, page)
 		}

@@ -32,7 +32,7 @@ func (p *tab) solveLesson(v viewport, page lessons.Page) {
 		right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
 		p.tap(v, answerOption(right))
 	}
-	if page.Do != "" {
+	if page.Deed != "" {
 		p.makeMove(v, page)
 	}
 	p.settle()

@@ -1,6 +1,8 @@
 package tests
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/playground/lessons"
 )
 
 func lessonTemplate(t *testing.T) string {
@@ -155,12 +158,63 @@ func TestEveryLinkThatTheLessonEditorOffersHoldsTheLesson(t *testing.T) {
 	require.Contains(t, p.text("#toast"), "It holds the whole lesson")
 }
 
-func TestLessonEditorRefusesAnInstructionThatMissesTheGoal(t *testing.T) {
+func TestLessonEditorRefusesAMoveThatNoMenuOffers(t *testing.T) {
 	t.Parallel()
-	wrong := strings.Replace(lessonTemplate(t), "*Crash*", "*Pause*", 1)
+	wrong := strings.Replace(lessonTemplate(t), "crash Oslo", "crash Oslo Ben", 1)
+	wrong = strings.Replace(wrong, "expect not Ben heard hello", "expect Ben is down", 1)
 	p := open(t, desktop, lessonLink(wrong))
 	p.tap(desktop, control("Edit a copy of this lesson"))
 	p.wait(element(".writer-checks :is(.bad, .passed)"))
-	require.Contains(t, p.text(".writer-checks .error"), "asks for pause Oslo")
+	require.Contains(t, p.text(".writer-checks .error"), "cannot make this move with one click")
 	require.True(t, eval[bool](p, element(".writer-checks .solid")+".disabled"))
+}
+
+func TestLessonStatesTheClickForEveryMoveThatAMenuOffers(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const request = "Click the highlighted message from Ben to Oslo, and choose "
+	cases := []struct{ before, move, goal, gesture string }{
+		{"", "lose request", "not Ben heard hello", request + "Drop."},
+		{"", "hold request", "not Ben heard hello", request + "Hold."},
+		{"after 100ms Ben resends hello to Oslo", "duplicate request", "Oslo sent reply #3", request + "Duplicate."},
+		{"hold request", "deliver request", "Ben heard hello", request + "Deliver now."},
+		{"", "crash Oslo", "Oslo is down", "Click Oslo, and choose Crash."},
+		{"", "wipe Rome", "Rome is down", "Click Rome, and choose Crash and wipe the disk."},
+		{"crash Rome", "restart Rome", "Rome is up", "Click Rome, and choose Restart."},
+		{"", "pause Oslo", "not Ben heard hello", "Click Oslo, and choose Pause."},
+		{"pause Oslo", "resume Oslo", "Ben heard hello", "Click Oslo, and choose Resume."},
+		{"", "Rome leads", "Rome leads", "Click Rome, and choose Make this node lead."},
+		{"", "partition Ben | Oslo Rome Lima", "not Ben heard hello",
+			"Click Ben, and choose Isolate this node."},
+		{"cut Oslo -> Ben", "heal", "Ben heard hello", "Click any node, and choose Heal the network."},
+	}
+	var lesson strings.Builder
+	for i, c := range cases {
+		// The teacher's text is wrong on purpose.
+		fmt.Fprintf(&lesson, "## Page %d\n\nDo: Click on Lima, and choose *Crash*.\n\nGoal: Done.\n\n"+
+			"```run\nprotocol multi-paxos\nservers Oslo Rome Lima\nclients Ben\nretry never\n"+
+			"Oslo leads\nat 100ms Ben sends hello to Oslo\n%s\nafter 2ms open here\n"+
+			"after 80ms note \"Later.\"\nuntil 400ms\nexpect %s\n```\n\n```move\n%s\n```\n\n",
+			i, c.before, c.goal, c.move)
+	}
+	var checked struct{ Errors []map[string]any }
+	require.NoError(t, json.Unmarshal(lessons.AppendJSON(nil, lesson.String(), true), &checked))
+	require.Empty(t, checked.Errors)
+
+	p := open(t, desktop, lessonLink(lesson.String()))
+	p.preferReducedMotion()
+	for i, c := range cases {
+		p.awaitText("h1", fmt.Sprint("Page ", i))
+		p.settle()
+		require.Contains(t, p.text(".do"), "Click on Lima")
+		require.Equal(t, c.gesture, p.text(".gesture"))
+		if c.move == "heal" {
+			p.tap(desktop, nodeJS("Rome"))
+			p.tap(desktop, menuEntry(p.statedEntry()))
+			p.wait(element(".lesson.met"))
+		} else {
+			p.completeTask(desktop, p.statedEntry())
+			p.tap(desktop, element(".turns .on"))
+		}
+	}
 }

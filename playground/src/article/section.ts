@@ -51,10 +51,10 @@ function question(page: Page, lesson: string): TemplateResult | typeof nothing {
   return html`<div class="question"><p>${marked(text)}</p>${choices}</div>`;
 }
 
-/** Returns the page's question, if it has one. A puzzle asks it at the start of its instruction. */
+/** Returns the page's question, if it has one. A puzzle asks it in its instruction. */
 function questionOf(page: Page): string | undefined {
   if (page.question) return page.question.text;
-  return page.show?.includes("puzzle") ? /^.*\?/s.exec(page.do)?.[0] : undefined;
+  return page.show?.includes("puzzle") ? page.do : undefined;
 }
 
 function choice(answer: Answer, index: number, lesson: string): TemplateResult {

@@ -16,10 +16,7 @@ const PARAGRAPHS: Term[] = [
   ["Predict:", "Asks what will happen. The answer is revealed after the run."],
   ["Choose:", "Asks for a decision. Each answer is explained at once."],
   ["Right: Wrong:", "Gives an answer. Continue with `Because:` and an explanation."],
-  [
-    "Do:",
-    "Tells the student what to click, with the menu entry between asterisks. It needs a `move` block.",
-  ],
+  ["Do:", "Gives the purpose of the `move` block. The page itself says what to click."],
   ["Goal:", "Says what has happened, once every `expect` line holds."],
   ["So:", "Draws the conclusion. Further paragraphs continue it."],
   ["Rows:", "Lists the state beside each node, as in `promised {promised}, ballot {n}`."],

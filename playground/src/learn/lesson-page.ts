@@ -11,6 +11,7 @@ import { icon } from "../ui/icons";
 import { ballotExercise } from "./ballot-page";
 import { contents, showOtherPaths } from "./contents";
 import { exerciseList } from "./exercises";
+import { instruction } from "./instruction";
 import { marked, paragraphs } from "./markup";
 
 export function lessonPage(app: App, here: Place): TemplateResult {
@@ -96,11 +97,11 @@ export function move(app: App, page: Page): TemplateResult | typeof nothing {
     );
   if (lessons.shownMistake && lessons.done)
     return detour("The picture shows another run.", "Return to the lesson", () => lessons.show());
-  if (!page.do || lessons.asking || lessons.concluded) return nothing;
+  if (!page.deed || lessons.asking || lessons.concluded) return nothing;
   if (!lessons.changed && !pending && describe && position > describe.openAt + 1)
     return detour("The run has gone on without your move.", "Go back", () => lessons.awaitMove());
   return html`<p class="do prompt" role="status">
-      ${icon("hand")}<span>${marked(page.do)}</span>
+      ${icon("hand")}<span>${instruction(page)}</span>
     </p>
     <button class="skip" @click=${() => app.openMessageList()}>Choose a message</button>`;
 }

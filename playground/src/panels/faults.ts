@@ -6,6 +6,7 @@ import type { App } from "../app";
 import { type Draft, deliversManually, formatDuration, sides } from "../diagram/draft";
 import { Deed } from "../engine/core.gen";
 import { Links } from "../model/links";
+import { MENU_ENTRIES } from "../model/menu-entries";
 import { eventForAction, messageEvents } from "../model/navigation";
 
 type Items = [string, () => void][];
@@ -38,9 +39,7 @@ function writeAfter(app: App, event: number): Write {
 }
 
 const heal = (app: App, after: number, write = writeAfter(app, after)): Items =>
-  new Links(app.run.state.trace, after).allWork
-    ? []
-    : [["Heal the network", () => write("heal")]];
+  new Links(app.run.state.trace, after).allWork ? [] : [[MENU_ENTRIES.heal, () => write("heal")]];
 
 /**
  * Menu items that partition the network between two adjacent rows, as an alternative to drawing.
@@ -105,7 +104,7 @@ export function isolationItems(app: App, node: number, add?: Write): Items {
   if (!rest.length) return [];
   const alone = `partition ${names[node]} | ${rest.join(" ")}`;
   const write = add ?? writeAfter(app, after);
-  return [["Isolate this node", () => write(alone)], ...heal(app, after, write)];
+  return [[MENU_ENTRIES.isolate, () => write(alone)], ...heal(app, after, write)];
 }
 
 /** Faults of a node's disk and clock. */

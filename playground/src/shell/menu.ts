@@ -6,6 +6,7 @@ import type { Hit } from "../diagram/scene";
 import { Deed } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
 import { type GameApp, nodeMoves } from "../learn/game";
+import { MENU_ENTRIES } from "../model/menu-entries";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { staysOut } from "../model/setbacks";
 import { isolationItems, linkItems } from "../panels/faults";
@@ -92,7 +93,8 @@ function offerFor(app: GameApp, hit: Hit): Offer | undefined {
   const when = eventForAction(sent, ended, app.run.state.position);
   const act = (deed: Deed) => () => actOnMessage(app, deed, message);
   const { reading } = app.store.state;
-  const delays: Menu["items"] = [[reading ? "Delay until I deliver it" : "Hold", act(Deed.Hold)]];
+  const hold = reading ? "Delay until I deliver it" : MENU_ENTRIES.hold;
+  const delays: Menu["items"] = [[hold, act(Deed.Hold)]];
   if (reading && narrator.describe.schedule === "timed")
     delays.unshift([`Delay by ${DELAY_MS} ms`, () => delayBy(app, message, DELAY_MS)]);
   const ends = ` from ${narrator.node(trace.from(event))} to ${narrator.node(trace.to(event))}`;
@@ -100,10 +102,10 @@ function offerFor(app: GameApp, hit: Hit): Offer | undefined {
     title: () => narrator.label(event) + (reading ? ends : ""),
     items: [
       ...(app.picture === "diagram" ? [here] : []),
-      ["Drop", act(Deed.Lose)],
-      ["Duplicate", act(Deed.Duplicate)],
+      [MENU_ENTRIES.lose, act(Deed.Lose)],
+      [MENU_ENTRIES.duplicate, act(Deed.Duplicate)],
       ...delays,
-      ["Deliver now", act(Deed.Deliver)],
+      [MENU_ENTRIES.deliver, act(Deed.Deliver)],
       ...(app.calm ? [] : linkItems(app, sent, when)),
     ],
   };
@@ -123,19 +125,19 @@ function nodeItems(app: GameApp, node: number): Offer | undefined {
     app.store.state.reading && how === "up" && takesPart && requestVerb(describe, node);
   // A proposer leads by proposing.
   const lead: [string, () => void][] =
-    describe.nodes[node].leads && takesPart && !verb
-      ? [["Make this node lead", act(Deed.Lead)]]
-      : [];
+    describe.nodes[node].leads && takesPart && !verb ? [[MENU_ENTRIES.lead, act(Deed.Lead)]] : [];
   const wipe: [string, () => void][] = isWipeForbidden(app)
     ? []
-    : [["Crash and wipe the disk", act(Deed.Wipe)]];
+    : [[MENU_ENTRIES.wipe, act(Deed.Wipe)]];
   const items: [string, () => void][] =
     how === "down"
-      ? [["Restart", act(Deed.Restart)]]
+      ? [[MENU_ENTRIES.restart, act(Deed.Restart)]]
       : [
-          ["Crash", act(Deed.Crash)],
+          [MENU_ENTRIES.crash, act(Deed.Crash)],
           ...wipe,
-          how === "paused" ? ["Resume", act(Deed.Resume)] : ["Pause", act(Deed.Pause)],
+          how === "paused"
+            ? [MENU_ENTRIES.resume, act(Deed.Resume)]
+            : [MENU_ENTRIES.pause, act(Deed.Pause)],
           ...lead,
         ];
   if (verb)

@@ -3,7 +3,8 @@
 
 import type { Fault } from "../engine/abi";
 import { fetchFile } from "../engine/site";
-import { isFigure } from "./figure-frame";
+import type { MENU_ENTRIES } from "../model/menu-entries";
+import { recall, remember } from "./remembered";
 
 export interface Answer {
   text: string;
@@ -18,6 +19,15 @@ export interface Rule {
   number: number;
   text: string;
   events: string[];
+}
+
+/** The click that makes a page's move. See lessons.Gesture. */
+export interface Gesture {
+  entry: keyof typeof MENU_ENTRIES;
+  node?: string;
+  message?: number;
+  from?: string;
+  to?: string;
 }
 
 /** See lessons.Page for the meaning of each field. */
@@ -37,6 +47,7 @@ export interface Page {
   rules?: Rule[];
   run: string;
   deed: string;
+  gesture?: Gesture;
 }
 
 export interface Path {
@@ -142,24 +153,6 @@ export class Progress {
   next(path: Path): Place | undefined {
     const open = path.pages.findIndex((_, i) => !this.has(place(path, i)!));
     return place(path, Math.max(0, open));
-  }
-}
-
-function recall(key: string): string {
-  try {
-    return localStorage.getItem(key) ?? "";
-  } catch {
-    return "";
-  }
-}
-
-function remember(key: string, what: string): void {
-  // A figure of the article plays a page of the course, but its reader is not taking the course.
-  if (isFigure()) return;
-  try {
-    if (localStorage.getItem(key) !== what) localStorage.setItem(key, what);
-  } catch {
-    // Without storage, progress lasts until the tab is closed.
   }
 }
 

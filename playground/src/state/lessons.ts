@@ -1,11 +1,13 @@
 // The lesson page that is open, and how far the learner has come on it. The page is recognized by
 // the text of the run, so a link, a reload and the Back button all lead to it.
 
+import type { Describe } from "../engine/abi";
 import { decisivePosition } from "../model/decisive";
 import {
   type Answer,
   address,
   addresses,
+  type Gesture,
   inCourse,
   type Path,
   type Place,
@@ -14,8 +16,8 @@ import {
   placeOf,
   places,
 } from "./course";
-import { targetOf } from "./move-target";
 import type { Player } from "./player";
+import type { Selection } from "./run";
 import type { Session } from "./session";
 import type { Store } from "./store";
 
@@ -316,12 +318,17 @@ export class Lessons {
   /** Highlights the message or node that the learner should click, once it is time for the move. */
   private highlight(): void {
     const { page } = this.here!;
-    const { text, trace, describe } = this.store.run.state;
+    const { text, describe } = this.store.run.state;
     // In a puzzle, finding the target is the task.
-    const hinted = page.deed && !page.show?.includes("puzzle");
-    const due = describe && hinted && !this.asking && text === page.run;
-    this.store.run.set({ selection: due ? targetOf(page.deed, trace, describe) : undefined });
+    const gesture = page.show?.includes("puzzle") ? undefined : page.gesture;
+    const due = describe && gesture && !this.asking && text === page.run;
+    this.store.run.set({ selection: due ? targetOf(gesture, describe) : undefined });
   }
+}
+
+function targetOf({ node, message }: Gesture, { nodes }: Describe): Selection {
+  if (message) return { is: "message", message };
+  return node ? { is: "node", node: nodes.findIndex(({ name }) => name === node) } : undefined;
 }
 
 /** How many moves the learner has added to a run. */
