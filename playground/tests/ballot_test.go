@@ -86,6 +86,8 @@ func TestBallotExerciseCountsAsPassedOnlyWithoutMistakes(t *testing.T) {
 	p.awaitText(".goal", "without a mistake")
 
 	p.reload()
-	p.awaitText(".exercise", "Start the exercise")
+	p.awaitText(".exercise", "The picture shows an earlier attempt.")
 	p.wait(`document.querySelector(".contents .finished[aria-current]")`)
+	p.clickDecision(v, "Try the same situation")
+	p.awaitText(".exercise", "Step 1 of 4")
 }

@@ -37,14 +37,7 @@ export class BallotExercise {
 
   view(): TemplateResult {
     const attempt = this.current;
-    // The first situation comes from the run's seed, so a link sets everyone the same task.
-    const begin = () => this.begin(this.app.run.state.describe!.seed);
-    if (!attempt)
-      return html`<div class="exercise prompt">
-        <button class="act on" ?disabled=${this.app.run.state.pending} @click=${begin}>
-          Start the exercise
-        </button>
-      </div>`;
+    if (!attempt) return this.invitation();
     const [label, question] = HEADINGS[attempt.step];
     return html`<div class="exercise" role="group" aria-labelledby="question"
       aria-busy=${this.busy} data-step=${attempt.step}>
@@ -55,6 +48,26 @@ export class BallotExercise {
       </div>
       ${attempt.step === "done" ? nothing : inbox(attempt)}
     </div>`;
+  }
+
+  private invitation(): TemplateResult {
+    const { lessons, run } = this.app;
+    // The first situation comes from the run's seed, so a link sets everyone the same task.
+    const begin = () => this.begin(run.state.describe!.seed);
+    const start = (label: string) =>
+      html`<button class="act on" ?disabled=${run.state.pending} @click=${begin}>${label}</button>`;
+    if (!lessons.changed)
+      return html`<div class="exercise prompt">${start("Start the exercise")}</div>`;
+    // A reload or a link brings back the run of an attempt, but not its decisions.
+    return html`<div class="exercise prompt">
+      <p>The picture shows an earlier attempt.</p>
+      <div class="decisions">${start("Try the same situation")} ${this.anotherButton()}</div>
+    </div>`;
+  }
+
+  private anotherButton(): TemplateResult {
+    const another = () => this.begin(crypto.getRandomValues(new Uint32Array(1))[0]! >>> 1);
+    return html`<button class="act" @click=${another}>Another one</button>`;
   }
 
   private controls(attempt: Attempt): TemplateResult {
@@ -99,11 +112,10 @@ export class BallotExercise {
   }
 
   private result({ outcome, mistakes }: Attempt): TemplateResult {
-    const another = () => this.begin(crypto.getRandomValues(new Uint32Array(1))[0]! >>> 1);
     const count = mistakes === 1 ? "one mistake" : `${mistakes} mistakes`;
     return html`<p>${outcome}</p>
       ${mistakes ? html`<p>You made ${count}. Run a ballot with none to finish.</p>` : nothing}
-      <div class="decisions"><button class="act" @click=${another}>Another one</button></div>`;
+      <div class="decisions">${this.anotherButton()}</div>`;
   }
 
   private begin(seed: number): void {
