@@ -312,6 +312,8 @@ func TestWriteWhoseEveryCopyIsDamagedIsNotBlamedOnTheSafeguard(t *testing.T) {
 	p.tap(playControl("Skip to the end") + " ?? " + failedEndingJS)
 	p.awaitText(".ending .says", "The safeguard cannot help.")
 	require.Contains(t, p.text(".ending"), noCopyLeft)
+	p.tap(playControl("Try again"))
+	p.awaitText(".next-step", "Erase one vote.")
 	p.chooseStep("Damage a disk")
 	require.Empty(t, p.texts(".segments .won"))
 }

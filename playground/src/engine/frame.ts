@@ -121,10 +121,12 @@ export interface FrameNode {
   member?: boolean;
   /** Whether the node is a server that has not joined yet, or has been removed. */
   outsider?: boolean;
-  /** Whether the node is a client whose last reply confirmed a write. */
-  wrote?: boolean;
+  /** The label of the write that a client's last reply has confirmed, if it was for a write. */
+  wrote?: string;
   /** Whether the node is a client with an unanswered request. */
   waiting?: boolean;
+  /** Whether such a request is a write. Only Play's frames have this. */
+  writing?: boolean;
   /** The node that started the ballot in which this node takes part. */
   owner?: number | undefined;
   /** The fraction of the node's election timeout that is left. */

@@ -22,6 +22,8 @@ export class Address {
   private replaced: string[] = [];
   /** Whether the visitor has changed or paused the run since it was opened. */
   private isTouched = false;
+  /** Whether the run came from a link, and the visitor has not acted in it since. */
+  isForeign = false;
   /** Whether the URL has changed to another run or screen, which has not been opened yet. */
   private isLeaving = false;
 
@@ -41,14 +43,10 @@ export class Address {
     return this.unwritten !== undefined || location.hash.includes("s=");
   }
 
-  /** Whether the address came from a link, as opposed to a reload or the Back button. */
-  get isForeign(): boolean {
-    return this.unwritten?.isForeign ?? history.state !== OWN;
-  }
-
   /** Opens the run in the address, at the time that it names. */
   async open(): Promise<void> {
     const { unwritten } = this;
+    this.isForeign = unwritten?.isForeign ?? history.state !== OWN;
     const link = unwritten ?? (await decode(await this.repaired(location.hash)));
     const { script, end } = Script.read(link.text);
     try {
@@ -58,7 +56,7 @@ export class Address {
       this.unwritten = undefined;
     }
     // The URL may lack the last actions, or the whole run.
-    if (unwritten && !unwritten.isForeign) this.saveSoon();
+    if (unwritten && !this.isForeign) this.saveSoon();
   }
 
   /** Forgets the previous run, because another one is about to be opened. */
@@ -67,6 +65,7 @@ export class Address {
     this.replaced = [];
     this.isTouched = false;
     this.isLeaving = false;
+    this.isForeign = false;
   }
 
   /** Time passes without any change of the URL, so the URL alone would lose the latest moments. */
@@ -74,7 +73,7 @@ export class Address {
     const { script, end, at, frame } = this.run;
     // An untouched cluster simply starts again.
     if (this.isLeaving || !(this.isTouched || this.hasRun)) return;
-    const isForeign = this.isForeign && !this.isTouched;
+    const { isForeign } = this;
     // The end is 0 while a run is being replayed from its start.
     const shown = frame && end > 0 && { text: script.text(end), time: at, isForeign };
     // A second reload can come before the run of the first one has been opened.
@@ -91,7 +90,7 @@ export class Address {
     // The visitor may have followed a link while the text was being compressed.
     if (!fragment || location.hash !== before) return;
     this.replaced = [before];
-    history.replaceState(OWN, "", addressOf(fragment));
+    history.replaceState(this.isForeign ? null : OWN, "", addressOf(fragment));
   }
 
   saveSoon(): void {

@@ -2,6 +2,7 @@
 
 import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { Offer } from "../state/store";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { menuView } from "../ui/menu";
 import type { Controller } from "./controller";
@@ -26,7 +27,8 @@ export function instruction(play: Controller): TemplateResult {
     ? `This step starts with a new cluster. ${step.setting ?? ""}`
     : "This simulation runs in slow motion.";
   const [label, act] = hint?.offer ?? [];
-  const offer = html`<button class="button filled" @click=${() => act?.(play)}>${label}</button>`;
+  const press = oncePerDoubleClick(() => act?.(play));
+  const offer = html`<button class="button filled" @click=${press}>${label}</button>`;
   const classes = [isLater && "later", !hint && "over", play.shared && "shared"].filter(Boolean);
   return html`<section class="instruction ${classes.join(" ")}">
     <button class="steps" aria-haspopup="menu" title="Go to another step"
@@ -35,9 +37,9 @@ export function instruction(play: Controller): TemplateResult {
       <span .textContent=${`Step ${steps.indexOf(step) + 1} of ${steps.length}`}></span>
       ${icon("down")}
     </button>
-    <h2 .textContent=${step.title}></h2>
-    ${hint ? html`<p class="setting" .textContent=${setting}></p>` : nothing}
-    ${play.shared && !hint ? html`<p class="story" .textContent=${story(play)}></p>` : nothing}
+    <h2 .textContent=${play.shared ? "A shared run" : step.title}></h2>
+    ${hint && !play.shared ? html`<p class="setting" .textContent=${setting}></p>` : nothing}
+    ${play.shared ? html`<p class="story" .textContent=${story(play)}></p>` : nothing}
     ${missing && (hint || play.shared) ? html`<p class="effect">${effect}</p>` : nothing}
     <div class="next-step">
       <p aria-live="polite" .textContent=${hint?.text ?? ""}></p>
@@ -59,7 +61,7 @@ function openSteps(play: Controller, button: HTMLElement): void {
   };
   const items = steps.map((step, i): Offer => {
     const notes = `${step.lacks ? " (challenge)" : ""}${play.won.has(step) ? " ✓" : ""}`;
-    return [`${i + 1}. ${step.title}${notes}`, () => void play.start(step)];
+    return [`${i + 1}. ${step.title}${notes}`, oncePerDoubleClick(() => play.start(step))];
   });
   const { left: x, bottom } = button.getBoundingClientRect();
   button.closest("main")!.append(box);

@@ -9,12 +9,13 @@ import { PLAY } from "../state/screens";
 import type { Offer } from "../state/store";
 import { type Plan, setMembers } from "./actions";
 import { Address } from "./address";
-import { type Hint, startAgain } from "./hints";
+import { type Hint, startAgain, watchShared } from "./hints";
 import { LiveRun } from "./live-run";
 import { Loading } from "./loading";
 import { missingFrom, restored, restoredIn, type Safeguard } from "./safeguards";
 import { type Step, scriptOf, stepOf, steps } from "./steps";
 import { wantedMembers } from "./waiting";
+import { Wins } from "./wins";
 
 export const SPEEDS = [0.25, 0.5, 1, 2, 4];
 
@@ -37,8 +38,7 @@ type Selection = { message?: number; server?: number };
 export class Controller {
   readonly run: LiveRun;
   readonly address: Address;
-  /** The steps that the visitor has completed, with their results. */
-  readonly won = new Map<Step, Finding>();
+  readonly won = new Wins();
   /** The key and the value of the visitor's next write. */
   readonly nextWrite = { key: "a", value: "42" };
   playing = false;
@@ -57,8 +57,6 @@ export class Controller {
   replayed: Safeguard | undefined;
   /** The slot that showed the failure, in the run that was last replayed with its safeguard. */
   brokenSlot = 0;
-  /** Whether the run is somebody else's result, in which the visitor has not acted. */
-  shared = false;
 
   private recorded: Loading | undefined;
   private selection: Selection | undefined;
@@ -116,12 +114,17 @@ export class Controller {
     return stepOf(this.run.script);
   }
 
+  /** Whether the run shows somebody else's actions, and the visitor has added none. */
+  get shared(): boolean {
+    return this.address.isForeign && this.run.script.actions.length > 0;
+  }
+
   /** The next thing to do, unless the step is over. */
   get hint(): Hint | undefined {
     const { step } = this;
     if (!this.run.frame || this.result) return undefined;
     if (this.replayed) return { text: "Watch the same actions, with the safeguard in place." };
-    if (this.shared) return { text: "Watch what happened in the shared run." };
+    if (this.shared) return watchShared(this.run.rewound && this.playing);
     if (step.lacks && !this.missing) return startAgain("This cluster has its safeguard again.");
     return step.hint(this.run.frame, this.run.script);
   }
@@ -169,19 +172,19 @@ export class Controller {
     if (this.loading) this.draw();
     if (this.playing) return await this.awaitRequest(this.run.open());
     try {
-      const { isForeign } = this.address;
       await this.address.open();
+      const { isForeign } = this.address;
       const { script, end } = this.run;
       // A run that ends sooner after its last action has not shown yet that nothing breaks.
       const settled = end >= (script.actions.at(-1)?.at ?? Infinity) + AFTERMATH_MS;
       if (settled && !this.run.conflict) this.replayed = restoredIn(script);
-      this.shared = isForeign && this.result !== "";
       const moment = isForeign ? "at the moment when it was shared" : "where you left it";
       if (!this.conflict && !this.shared && !this.replayEnded)
         this.notify(`This run is paused ${moment}. Press Play to continue.`);
       this.changed();
     } catch (error) {
       this.notify(`This link cannot be opened: ${reason(error)}. Here is a new cluster instead.`);
+      this.address.reset();
       this.playing = true;
       await this.awaitRequest(this.run.open());
     }
@@ -197,12 +200,14 @@ export class Controller {
     if (step !== steps[0]) this.address.saveSoon();
   }
 
-  /** Plays the visitor's actions again, on a cluster that has the safeguard. */
+  /** Plays the run's actions again, on a cluster that has the safeguard. */
   async replayWith(safeguard: Safeguard): Promise<void> {
     const script = restored(safeguard, this.run.script);
     const [start, end] = [this.beforeFirstAction, this.run.end + AFTERMATH_MS];
+    const { isForeign } = this.address;
     this.brokenSlot = this.conflict?.slot ?? 0;
     await this.leaveRun();
+    this.address.isForeign = isForeign;
     await this.awaitRequest(Promise.all([this.run.open(script, end), this.run.seek(start)]));
     this.replayed = safeguard;
     this.address.saveSoon();
@@ -293,8 +298,10 @@ export class Controller {
       this.notify("Replaying the run up to this moment…");
     const refusal = await this.awaitRequest(
       this.run.act(choose).then((result) => {
-        if (!result) [this.replayed, this.shared] = [undefined, false];
-        return result;
+        if (result) return result;
+        this.replayed = undefined;
+        this.address.isForeign = false;
+        return "";
       }),
     );
     if (refusal) this.notify(refusal);
@@ -336,7 +343,7 @@ export class Controller {
   private reset(): void {
     this.selection = this.replayed = this.dragTarget = undefined;
     this.failure = this.leaders = "";
-    this.catching = this.shared = false;
+    this.catching = false;
     this.address.reset();
   }
 
@@ -361,7 +368,10 @@ export class Controller {
     const before = this.leaders;
     this.leaders = frame.nodes.map((node) => node.role === "leader" && node.promised).join();
     const wanted = this.leaders !== before && wantedMembers(frame, this.run.script);
-    if (wanted && frame.leader !== undefined) void this.act(() => setMembers(wanted));
+    if (!wanted || frame.leader === undefined) return;
+    // This is no action of the visitor, so a shared run remains somebody else's.
+    void this.awaitRequest(this.run.act(() => setMembers(wanted)));
+    this.address.saveSoon();
   }
 
   private pauseAt(at: number): void {
@@ -390,7 +400,7 @@ export class Controller {
     // The Back button, and a tab that the browser has discarded, return to the address.
     if (result && this.playing && !this.hadResult) this.address.saveSoon();
     this.hadResult = result !== undefined;
-    if (result) this.won.set(this.step, result);
+    if (result && !this.shared) this.won.add(this.step, result);
     if (this.selection && !this.hasMenu) {
       this.selection = undefined;
       this.notify("That message is no longer in flight. Try Catch a message.");

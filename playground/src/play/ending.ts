@@ -2,6 +2,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Finding, Frame } from "../engine/frame";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { visitorOf } from "./actions";
 import { causeOfFailure } from "./cause";
 import type { Controller } from "./controller";
@@ -59,7 +60,7 @@ function remark({ conflict, replayed, step, won }: Controller, frame: Frame): st
     return waiting ? "Your request is still waiting." : `Your last result: ${status}.`;
   }
   if (step.survives === "crash") return "This is slow motion: a message takes half a second.";
-  const [before, after] = won.get(steps[0]!)?.facts ?? [];
+  const [before, after] = won.resultOf(steps[0]!)?.facts ?? [];
   if (step.survives === "silence" && before && after)
     return `In step 1, where the leader crashed, it took ${secondsBetween(before, after)}.`;
   const retry = frame.nodes.flatMap((node) => node.log.slice(-4)).find((cell) => cell.repeats);
@@ -72,7 +73,8 @@ function offers(play: Controller): TemplateResult {
   const { missing } = play;
   const next = steps[steps.indexOf(play.step) + 1];
   const button = (label: string, kind: string, act: () => unknown) =>
-    html`<button class="button ${kind}" .textContent=${label} @click=${act}></button>`;
+    html`<button class="button ${kind}" .textContent=${label}
+      @click=${oncePerDoubleClick(act)}></button>`;
   const replay = missing
     ? button("Replay with the safeguard", "replay", () => play.replayWith(missing))
     : nothing;
@@ -82,13 +84,15 @@ function offers(play: Controller): TemplateResult {
       ${button("Start from step 1", "", () => play.start(steps[0]!))} ${replay}
     </div>`;
   const share = (event: Event) => openShare(play, event.currentTarget as HTMLElement);
+  // A failure that does not win the step has stopped the run.
+  const isLost = play.conflict && !play.exploit;
+  const emphasis = isLost ? "" : "filled";
   const onward = next
-    ? html`<button class="button filled" title=${next.title} @click=${() => play.start(next)}>
-        Next
-      </button>`
-    : button("Finish", "filled", () => play.openDialog("finale"));
+    ? html`<button class="button ${emphasis}" title=${next.title}
+        @click=${oncePerDoubleClick(() => play.start(next))}>Next</button>`
+    : button("Finish", emphasis, () => play.openDialog("finale"));
   return html`<div class="offers">
-    ${replay}
+    ${isLost ? button("Try again", "filled", () => play.start(play.step)) : nothing} ${replay}
     <button class="button" aria-haspopup="menu" @click=${share}>Share</button>
     ${onward}
   </div>`;

@@ -42,16 +42,30 @@ export const startAgain = (why: string): Hint => ({
   offer: ["Start again", (play) => play.start(play.step)],
 });
 
+export function watchShared(isPlaying: boolean): Hint {
+  if (isPlaying) return { text: "Watch what happened in the shared run." };
+  return {
+    text: "Press Play or click a server to continue the run.",
+    offer: ["Watch it happen", (play) => play.watch()],
+  };
+}
+
 const damage = (text: string, { name }: FrameNode): Hint => ({
   text,
   offer: [`Damage ${name}'s disk`, (play) => play.act(() => damageDisk(name))],
 });
 
+function restartAll(frame: Frame): Hint | undefined {
+  const all = stopped(members(frame));
+  if (!all.length) return undefined;
+  return click(`Restart the stopped ${all.length > 1 ? "servers" : "server"}`, all);
+}
+
 /** Leads back to a cluster that has a majority. It is undefined if this one has. */
 function unstall(frame: Frame): Hint | undefined {
   if (!frame.stalled) return undefined;
   if (hasCuts(frame)) return { text: "Press Heal, to repair the network.", press: "Heal" };
-  return click("Restart the stopped servers", stopped(members(frame)));
+  return restartAll(frame);
 }
 
 export function stopLeader(frame: Frame): Hint {
@@ -61,6 +75,9 @@ export function stopLeader(frame: Frame): Hint {
 }
 
 function split(frame: Frame): Hint {
+  // A split leaves a bare majority on one side, which cannot do without a stopped server.
+  const restart = restartAll(frame);
+  if (restart) return restart;
   if (hasCuts(frame)) return { text: "Press Heal, to start again.", press: "Heal" };
   if (!leaderOf(frame) || frame.stalled) return unstall(frame) ?? { text: "Wait for a leader." };
   return { text: "Press Split, to cut the leader off from the majority.", press: "Split" };
@@ -83,11 +100,11 @@ export function forgetVotes(frame: Frame): Hint {
 }
 
 export function stopMajority(frame: Frame): Hint {
-  const [all, waiting] = [members(frame), visitorOf(frame)?.waiting];
-  if (!frame.stalled && waiting) return { text: "Watch your write complete." };
+  const [all, writing] = [members(frame), visitorOf(frame)?.writing];
+  if (!frame.stalled && writing) return { text: "Watch your write complete." };
   if (!frame.stalled)
     return click("Stop most of the servers", all.filter(isUp).slice(Math.floor(all.length / 2)));
-  if (!waiting) return { text: "Now press Write.", press: "Write" };
+  if (!writing) return { text: "Now press Write.", press: "Write" };
   if (hasCuts(frame)) return unstall(frame)!;
   return click("Your write has to wait. Bring a server back", stopped(all).slice(0, 1));
 }
@@ -107,10 +124,10 @@ export function dropMessage(frame: Frame, script: Script): Hint {
 function staleRead(frame: Frame, server: FrameNode | undefined): Hint {
   if (!server || frame.stalled) return split(frame);
   const { name, log } = server;
-  const { status = "", waiting, wrote } = visitorOf(frame) ?? {};
-  if (waiting && status.startsWith("read ")) return { text: "Watch the answer." };
-  if (waiting) return { text: "Wait until the majority confirms your write." };
-  if (!wrote || log.some((cell) => cell.chosen && status === `wrote ${cell.label}`))
+  const { waiting, writing, wrote } = visitorOf(frame) ?? {};
+  if (writing) return { text: "Wait until the majority confirms your write." };
+  if (waiting) return { text: "Watch the answer." };
+  if (!wrote || log.some((cell) => cell.chosen && cell.label === wrote))
     return { text: `Press Write. ${name} will not learn the outcome.`, press: "Write" };
   return {
     text: `The majority has confirmed your write, but ${name} does not know that.`,
@@ -153,7 +170,7 @@ export function hideVote(frame: Frame): Hint {
   const absent = stopped(all).filter((node) => !vote(node));
   if (absent.length) return click("Restart the servers that do not have x=4", absent);
   if (frame.stalled) return unstall(frame)!;
-  if (visitorOf(frame)?.waiting) return { text: "Watch what happens to slot 4." };
+  if (visitorOf(frame)?.writing) return { text: "Watch what happens to slot 4." };
   return { text: "No running server knows of x=4. Press Write.", press: "Write" };
 }
 

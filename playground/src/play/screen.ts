@@ -10,6 +10,7 @@ import type { Frame } from "../engine/frame";
 import { addressOf } from "../engine/site";
 import { isPlayAddress } from "../state/screens";
 import type { Offer } from "../state/store";
+import { oncePerDoubleClick } from "../ui/double-click";
 import { pageHeader } from "../ui/navigation";
 import { actionBar } from "./action-bar";
 import { toggleLink, toggleServer } from "./actions";
@@ -248,7 +249,9 @@ class Screen {
       : "This cluster has reached the limit on the length of a run. You can still rewind it.";
     return html`<div class="limit" role="alert">
       <p .textContent=${text}></p>
-      <button class="button filled" @click=${() => play.start(play.step)}>Start a new cluster</button>
+      <button class="button filled" @click=${oncePerDoubleClick(() => play.start(play.step))}>
+        Start a new cluster
+      </button>
     </div>`;
   }
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { Core } from "../../src/engine/core";
+import type { Frame } from "../../src/engine/frame";
 import { Instance } from "../../src/engine/instance";
 import { type LiveOperations, liveOperations } from "../../src/engine/live";
 import * as actions from "../../src/play/actions";
@@ -55,12 +56,18 @@ async function obey(step: Step): Promise<void> {
   await acted;
 }
 
+type Detour = (frame: Frame) => actions.Plan;
+
 /** Follows the hints, at a random pace, until the step ends. It returns the time that this took. */
-async function play(step: Step, seed: number): Promise<number> {
+async function play(step: Step, seed: number, ...detours: Detour[]): Promise<number> {
   const random = randomFrom(seed);
   await run.open(seeded(scriptOf(step), seed));
   assert.equal(stepOf(run.script), step);
   await run.seek(run.at + random(120_000));
+  for (const detour of detours) {
+    await run.act(detour);
+    await run.seek(run.at + 300);
+  }
   const [began, pace] = [run.at, 1 + random(6000)];
   while (!(step.survives ? run.frame!.survived[step.survives] : run.conflict)) {
     assert.ok(run.at - began < 60_000 && !run.over, run.script.text(run.at));
@@ -82,6 +89,27 @@ for (const step of steps.filter(({ survives }) => survives && survives !== "drop
       assertGuaranteesHold();
     }
   });
+
+const stop = (server: number) => (frame: Frame) => actions.toggleServer(frame, server);
+const read: Detour = (frame) => actions.request(frame, "get(a)");
+const detours: Record<string, Detour[]> = {
+  "stopping S4": [stop(3)],
+  "stopping S1": [stop(0)],
+  "stopping S2": [stop(1)],
+  "a split and a crash": [actions.split, stop(3)],
+  "a read without a majority": [stop(2), stop(3), stop(4), read],
+  "cutting a link": [(frame) => actions.toggleLink(frame, 2, 3)],
+};
+
+// The hints of "Lose a confirmed write" may offer a new start instead.
+for (const step of steps.filter((s) => s.survives !== "drop" && s.lacks !== guards.hiddenDamage))
+  for (const [name, detour] of Object.entries(detours).slice(
+    0,
+    process.env.SYNOD_SOAK ? undefined : 1,
+  ))
+    test(`${step.title}: hints lead back after ${name}`, async () => {
+      for (let seed = 1; seed <= Math.ceil(RUNS / 20); seed++) await play(step, seed, ...detour);
+    });
 
 test("The leader that is cut off in step 2 is replaced before any timer runs out", async () => {
   const step = steps.find(({ survives }) => survives === "silence")!;

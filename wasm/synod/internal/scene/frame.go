@@ -79,6 +79,7 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 	if t.playsInRealTime {
 		w.String("status", t.nodeStatusText(n, role, s.now))
 		w.writeBoolIfTrue("hidden", !s.isNodeVisible(id))
+		w.writeBoolIfTrue("writing", n.pendingCommands > n.pendingReads)
 		t.writeRoleProgressJSON(w, s, n, role)
 	} else {
 		w.String("status", t.nodeRoleText(s, id, role))
@@ -89,8 +90,10 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 		t.writeClockJSON(w, s, id)
 		t.writeDiskJSON(w, s, id)
 	} else if n.lastReplyRecord != none {
-		_, reads := t.keyReadByCommand(t.trace.Records[n.lastReplyRecord].Value)
-		w.writeBoolIfTrue("wrote", !reads)
+		command := t.trace.Records[n.lastReplyRecord].Value
+		if _, reads := t.keyReadByCommand(command); !reads {
+			w.String("wrote", t.shortValueText(command))
+		}
 	}
 
 	t.writeNodeLogJSON(w, s, n)

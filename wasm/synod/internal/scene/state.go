@@ -89,6 +89,7 @@ type nodeState struct {
 	lastRequestRecord int // for a client, the record of its last command
 	lastReplyRecord   int // for a client, the record of the last reply
 	pendingCommands   int // for a client, the number of commands without a reply
+	pendingReads      int // how many of those commands are reads
 }
 
 func newClusterState(nodes int, members check.Set) clusterState {
@@ -196,11 +197,15 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 		}
 	case trace.Reply:
 		n.lastReplyRecord = i
+		_, reads := t.keyReadByCommand(r.Value)
 		// Several servers may reply.
 		if c, known := t.clientRequests[r.Value]; known && c.firstReplyRecord == i {
 			n.pendingCommands--
+			if reads {
+				n.pendingReads--
+			}
 		}
-		if _, reads := t.keyReadByCommand(r.Value); reads {
+		if reads {
 			s.setCaption()
 		}
 	}
@@ -295,6 +300,9 @@ func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 		if t.Clients.Has(r.Node) {
 			n.lastRequestRecord = s.nextRecord - 1
 			n.pendingCommands++
+			if _, reads := t.keyReadByCommand(r.Value); reads {
+				n.pendingReads++
+			}
 		}
 	case trace.Pauses, trace.Resumes:
 		n.paused = text == trace.Pauses
