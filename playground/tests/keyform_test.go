@@ -110,6 +110,54 @@ func TestClickedKeyBringsItsValueButKeepsATypedOne(t *testing.T) {
 	require.Empty(t, valueAfterClickOn("last-child", "“b” is"))
 }
 
+func TestEnterDoesNotEraseAValueThatTheFieldCannotShow(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	n := launchNodes(t, 1, directRoute)[0]
+	for _, pair := range [][2]string{{"a", "l1\nl2"}, {"b", "\xfe"}, {"c", strings.Repeat("x", 5000)}} {
+		put(t, n, pair[0], pair[1])
+	}
+	p := openKeys(t, n)
+	field := element(".keyform [name=value]")
+	for i, key := range []string{"a", "b", "c"} {
+		p.click(".keylist", key)
+		p.awaitText(".keyform output", "“"+key+"”")
+		p.clickOn(field)
+		p.pressEnter()
+		p.awaitText(".keyform output", "Nothing was written")
+		p.click(".keyform", "Read")
+		p.awaitText(".keyform output", fmt.Sprintf("(revision %d)", i+2))
+	}
+
+	p.clickOn(field)
+	p.typeText("short")
+	p.pressEnter()
+	p.awaitText(".keyform output", "Wrote “c”")
+}
+
+func TestKeyFormShowsNoStaleValueAndDeletesOncePerDoubleClick(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	n := launchNodes(t, 1, directRoute)[0]
+	put(t, n, "a", "of a")
+	p := openKeys(t, n)
+	p.click(".keylist", "a")
+	p.awaitText(".keyform output", "of a")
+	p.clickOn(element(".keyform [name=key]"))
+	p.typeText("b")
+	p.pressEnter()
+	p.awaitText(".keyform output", "There is no key “ab”.")
+	require.Empty(t, eval[string](p.tab, element(".keyform [name=value]")+".value"))
+
+	p.click(".keylist", "a")
+	p.awaitText(".keyform output", "of a")
+	p.click(".keyform", "Delete")
+	p.awaitText(".key-pages", "No keys")
+	p.clickAgain(p.middleOf(element(".keyform [value=delete]")))
+	p.do("")
+	require.Equal(t, "Deleted “a”.", p.text(".keyform output"))
+}
+
 func TestGuideAndKeysFollowASuspendedMajorityUntilItReturns(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

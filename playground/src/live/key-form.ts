@@ -3,6 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { createRef, ref } from "lit-html/directives/ref.js";
 import type { Store } from "../state/store";
+import { isSecondClick } from "./actions";
 import { KeyList } from "./key-list";
 import { KV } from "./kv-client";
 import { NO_ANSWER } from "./kv-connection";
@@ -19,6 +20,8 @@ const UNDECIDED = new RegExp(`timed out|${NO_ANSWER}`);
 const NO_LEADER = "The node knows no leader. It needs a majority of the nodes to read or write.";
 /** Takes the place of that sentence while the cluster has a leader. */
 const HAD_NO_LEADER = "The request failed while the node had no leader. Try again.";
+const NO_VALUE =
+  "Nothing was written, because the field does not hold the key's value. Type a new value first.";
 /** Sentences for the errors of etcd that a visitor is likely to meet. */
 const EXPLANATIONS: [string, string][] = [
   [NO_USER, "This cluster requires a user and a password."],
@@ -41,6 +44,8 @@ export class KeyForm {
   private valueText: string | undefined;
   /** Whether the user has typed that value and not written it yet. No read may replace it then. */
   private hasDraft = false;
+  /** Whether the field is empty because it cannot show the key's value, or does not know it. */
+  private lacksValue = false;
   /** The listed key that the field stands for. Its text may be cut short, or have escapes. */
   private opened: { key: Uint8Array; text: string } | undefined;
   /** Counts the requests, so that a late answer cannot replace a newer one. */
@@ -75,16 +80,17 @@ export class KeyForm {
     this.keyText = this.keyField.value;
     this.opened = { key, text: this.keyText };
     // The value in the field belongs to the previous key.
-    this.offerValue("");
+    this.offerValue(undefined);
     void this.show(() => this.read(key));
   }
 
-  /** Puts a text into the field for the value, unless that would discard the user's own. */
-  private offerValue(text: string): void {
+  /** Puts a key's value into the field, or empties it, unless that would discard the user's own. */
+  private offerValue(text: string | undefined): void {
     if (this.hasDraft) return;
-    this.valueText = text;
+    this.lacksValue = text === undefined;
+    this.valueText = text ?? "";
     const field = this.form.value?.elements.namedItem("value");
-    if (field instanceof HTMLInputElement) field.value = text;
+    if (field instanceof HTMLInputElement) field.value = this.valueText;
   }
 
   private onInput(e: Event): void {
@@ -95,6 +101,7 @@ export class KeyForm {
     } else if (name === "value") {
       this.valueText = value;
       this.hasDraft = value !== "";
+      this.lacksValue = false;
     }
   }
 
@@ -117,7 +124,8 @@ export class KeyForm {
         <div class="actions">
           <button class="act" value="read">Read</button>
           <button class="act filled" value="write">Write</button>
-          <button class="act" value="delete">Delete</button>
+          <button class="act" value="delete"
+            @click=${(e: Event) => isSecondClick(e) && e.preventDefault()}>Delete</button>
         </div>
         <output tabindex=${result ? 0 : nothing} .textContent=${result}></output>
       </form>`;
@@ -125,6 +133,7 @@ export class KeyForm {
 
   private submit(e: Event, operation: string): void {
     e.preventDefault();
+    if (operation === "write" && this.lacksValue) return void this.show(async () => NO_VALUE);
     const form = new FormData((e.target as Element).closest("form")!);
     const typed = (name: string): string => String(form.get(name) ?? "");
     const key =
@@ -168,6 +177,7 @@ export class KeyForm {
       const began = performance.now();
       const revision = await this.kv.put(key, value);
       const took = Math.ceil(performance.now() - began);
+      this.valueText ??= value;
       // The user may have typed the next value in the meantime.
       if (value === this.valueText) this.hasDraft = false;
       return `Wrote “${name}” in ${took} ms (revision ${revision}).`;
@@ -180,6 +190,8 @@ export class KeyForm {
   private async read(key: Uint8Array): Promise<string> {
     const { requests, keyText } = this;
     const name = formatStored(key, MAX_KEY_BYTES);
+    // The field may hold another key's value. The example stays until it has been written.
+    if (this.valueText !== undefined) this.offerValue(undefined);
     const pair = await this.kv.get(key);
     if (!pair) return `There is no key “${name}”.`;
 

@@ -54,11 +54,11 @@ export function formatStored(bytes: Uint8Array, limit: number): string {
   return isCut ? `${text}…` : text;
 }
 
-/** Returns a value as the text of a field, or "" if writing that text would store other bytes. */
-export function editableText(bytes: Uint8Array, limit: number): string {
-  if (bytes.length > limit) return "";
+/** Returns a value as the text of a field, unless writing that text would store other bytes. */
+export function editableText(bytes: Uint8Array, limit: number): string | undefined {
+  if (bytes.length > limit) return undefined;
   const text = formatStored(bytes, limit);
   // An escape is longer than its byte, and a field drops line breaks.
   const isExact = new TextEncoder().encode(text).length === bytes.length && !text.includes("\n");
-  return isExact ? text : "";
+  return isExact ? text : undefined;
 }

@@ -81,9 +81,9 @@ test("a value is offered for editing only if writing it back would change nothin
   const offered = (text: string, limit = 99) =>
     editableText(new TextEncoder().encode(text), limit);
   assert.equal(offered("grün\t\\x00"), "grün\t\\x00");
-  for (const text of ["a\nb", "a\rb", "a\0"]) assert.equal(offered(text), "");
-  assert.equal(offered("abcdef", 3), "");
-  assert.equal(editableText(new Uint8Array([0xff]), 99), "");
+  for (const text of ["a\nb", "a\rb", "a\0"]) assert.equal(offered(text), undefined);
+  assert.equal(offered("abcdef", 3), undefined);
+  assert.equal(editableText(new Uint8Array([0xff]), 99), undefined);
 });
 
 test("a majority of silent nodes is lost, although their processes exist", () => {
