@@ -73,6 +73,26 @@ func TestKilledLeadersElectionIsOneClickAwayAndCanBeSent(t *testing.T) {
 	p.wait(fullyVisible(".replay-caption") + " && " + fullyVisible(".replay-controls"))
 }
 
+func TestFirstSlotOfAnElectionIsNotDatedAfterTheMeasuredPause(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openLocalCluster(t, desktop)
+	p.awaitText(".vitals", "1 more failure")
+	p.do(element(".proceed .filled") + ".focus()")
+	p.finishStep("Kill the leader")
+	p.clickOn(element(".watch"))
+	p.wait(element(".replay-stages li"))
+
+	const millisecondsJS = `((text) => [...text.matchAll(/([\d.]+)\s(m?s)\b/g)]
+		.map(([, n, unit]) => n * (unit === "s" ? 1000 : 1)))`
+	pause := eval[[]float64](p.tab, millisecondsJS+"("+textOf(".measured")+")")[0]
+	// The stage has no time, unless the recording has sampled the very first slot.
+	label := stageButton("First slot") + `.querySelector("small").textContent`
+	for _, at := range eval[[]float64](p.tab, millisecondsJS+"("+label+")") {
+		require.LessOrEqual(t, at, pause, p.text(".replay-stages"))
+	}
+}
+
 func TestListOfStagesFollowsTheReplay(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

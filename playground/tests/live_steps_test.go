@@ -61,6 +61,9 @@ func TestStepsOnRealProcessesShowTheirMeasurements(t *testing.T) {
 		}
 	}
 	require.False(t, eval[bool](p.tab, "!!window.moved"))
+	p.awaitText(".incident .timeline", "waits for its vote")
+	require.NotRegexp(t, "awaiting_vote|critical", p.text(".incident"))
+	require.Equal(t, "#cluster", eval[string](p.tab, "location.hash"))
 	require.Empty(t, p.accessibilityViolations())
 }
 

@@ -103,6 +103,24 @@ func TestSuspendedLeaderIsFollowedUntilItReturns(t *testing.T) {
 	require.NotContains(t, p.text(".incident-account"), "is silent")
 }
 
+func TestNodeThatIsSuspendedJustAfterItsRestartShowsBoth(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openWholeCluster(t)
+	follower := otherNodes(p.leaderName())[0]
+	p.kill(follower)
+	p.tap(serverShape(follower))
+	for hasStarted := false; !hasStarted; {
+		hasStarted = p.listed(follower, "pid ?? 0") != "0"
+	}
+	p.signal(follower, syscall.SIGSTOP)
+	p.wait(bandSeconds("paused") + " > 5")
+	p.signal(follower, syscall.SIGCONT)
+
+	resumed := p.timeOfLine("Node " + follower + " continues without a restart")
+	require.Greater(t, resumed.Sub(p.timeOfLine("Node "+follower+" starts again")), 5*time.Second)
+}
+
 func TestEveryKilledNodeIsShownAsDown(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

@@ -43,8 +43,8 @@ export const steps: Step[] = [
     during: ({ node }) => `Node ${node} was the leader, and is frozen.`,
     after: ({ node }) => `Node ${node} has resumed, and finds that it was replaced.`,
     explain: ({ node }) =>
-      "A silent leader may only be slow, so the others wait for a moment, or longer on a busy " +
-      `machine, before they replace it. Node ${node} then woke up, and caught up with them.`,
+      "A silent leader may only be slow, so the others waited briefly before they replaced it. " +
+      `A busy machine makes them wait longer. Node ${node} then woke up, and caught up with them.`,
     etcd: "etcd waits for its whole election timeout, even after a plain crash.",
   },
   {

@@ -461,6 +461,8 @@ export class Address {
     const [view, sharedView] = [this.view(position), this.view(position, NO_TAB)];
     const lesson = this.lessons.addressOf(canonical);
     const named = lesson ?? this.short();
+    // Behind a real cluster, only a scenario that a reload would lose belongs in the address.
+    const screen = named && this.store.run.state.source === "cluster" ? CLUSTER : lesson;
     const { lastState, visits } = this;
     const { staged, writing } = this.store.state;
     const customLinks = [this.customLink(), this.customLink(staged)];
@@ -481,7 +483,7 @@ export class Address {
         // are not part of a copied link.
         const here = staged
           ? withChecksum(link + this.view(position, STAGE))
-          : (lesson ?? withChecksum(link + view));
+          : (screen ?? withChecksum(link + view));
         this.putFragment(writing ? WRITE : customHere || here);
         if (lastState === this.lastState) document.body.dataset.address = "current";
       });
