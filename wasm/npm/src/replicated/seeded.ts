@@ -94,34 +94,48 @@ export function currentStream(): Stream | undefined {
   return stream && new Stream(stream.seed, stream.position);
 }
 
-function stoppedDate(time: number): DateConstructor {
-  const now = () => time;
-  return new Proxy(Date, {
-    apply: (Real) => new Real(time).toString(),
-    construct: (Real, args, as) => Reflect.construct(Real, args.length ? args : [time], as),
-    get: (Real, name) => (name === "now" ? now : Reflect.get(Real, name)),
-  });
-}
-
-/** Runs synchronous `work` with the clock stopped at `time`, and with randomness from `stream`. */
+/**
+ * Runs synchronous `work` with the clock stopped at `time`, and with randomness from `stream`.
+ *
+ * A library may keep one of the replacements. After this entry, that one passes its calls on to the
+ * global function, which is either the real one or that of another entry.
+ */
 export function withSeed<T>(stream: Stream | undefined, time: number, work: () => T): T {
   // An entry without a seed was first executed with the real functions.
   if (!stream) return work();
 
-  const date = stoppedDate(time);
-  const getRandomValues = (array: ArrayBufferView) => {
+  let isRunning = true;
+  // The test kit replays other entries in the middle of this one.
+  const isCurrent = () => isRunning && (Reflect.get(Math.random, STREAM) ?? stream) === stream;
+  const standIn =
+    (owner: object, name: string, seeded: (array: ArrayBufferView) => unknown) =>
+    (array: ArrayBufferView) =>
+      isCurrent() ? seeded(array) : Reflect.get(owner, name).call(owner, array);
+
+  const now = () => (isCurrent() ? time : Date.now());
+  const date = new Proxy(Date, {
+    apply: (Real) => new Real(now()).toString(),
+    construct: (Real, args, as) => Reflect.construct(Real, args.length ? args : [now()], as),
+    get: (Real, name) => (name === "now" ? now : Reflect.get(Real, name)),
+  });
+  const random = standIn(Math, "random", () => stream.fraction());
+  const fill = (array: ArrayBufferView) => {
     stream.fill(new Uint8Array(array.buffer, array.byteOffset, array.byteLength));
     return array;
   };
   const replacements: Replacement[] = [
     [Date.prototype, "constructor", date], // keeps `value.constructor === Date` true
     [globalThis, "Date", date],
-    [performance, "now", () => time],
-    [Math, "random", Object.assign(() => stream.fraction(), { [STREAM]: stream })],
-    [crypto, "randomUUID", () => stream.uuid()],
-    [crypto, "getRandomValues", getRandomValues],
+    [performance, "now", standIn(performance, "now", () => time)],
+    [Math, "random", Object.assign(random, { [STREAM]: stream })],
+    [crypto, "randomUUID", standIn(crypto, "randomUUID", () => stream.uuid())],
+    [crypto, "getRandomValues", standIn(crypto, "getRandomValues", fill)],
   ];
-  return withReplaced(replacements, work);
+  try {
+    return withReplaced(replacements, work);
+  } finally {
+    isRunning = false;
+  }
 }
 
 export type Replacement = [owner: object, name: string, value: unknown];

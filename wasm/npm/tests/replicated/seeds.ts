@@ -42,6 +42,29 @@ void test("dates behave as usual, and the globals return after an error", () => 
   assert.deepEqual(globals(), before);
 });
 
+void test("a function that a library keeps follows the current entry, or else is real", () => {
+  const keep = () => {
+    const fill = crypto.getRandomValues.bind(crypto);
+    const [random, uuid, KeptDate, now] = [Math.random, crypto.randomUUID, Date, performance.now];
+    return () => [
+      fill(new Uint32Array(2)),
+      random(),
+      uuid(),
+      KeptDate.now(),
+      +new KeptDate(),
+      now(),
+    ];
+  };
+  const seed = newSeed();
+  const want = withSeed(new Stream(seed), 7, () => keep()());
+  const kept = withSeed(new Stream(seed), 5, keep);
+
+  for (const [i, value] of kept().entries()) assert.notDeepEqual(value, i < 3 ? want[i] : 5);
+  assert.deepEqual(withSeed(new Stream(seed), 7, kept), want);
+  const nested = withSeed(new Stream(newSeed()), 5, () => withSeed(new Stream(seed), 7, keep()));
+  assert.deepEqual(nested, want);
+});
+
 function issuingTickets(Base: typeof V0) {
   return class extends Base {
     override apply({ op }: Command, time: number) {
