@@ -19,10 +19,13 @@ export type ReplicaOf<T> = (unknown extends Brand ? object : Brand) & {
  * through `stub`. Operate it through `group`.
  *
  * `Class` behaves as it does unwrapped, or fails with an error that says what to change. It may use
- * synchronous methods, `ctx.storage.kv`, `transactionSync`, `setAlarm`, `deleteAlarm`, `ctx.id`,
- * variables in `env`, and fields as a cache. A call that uses anything else of `ctx`, a binding,
- * `fetch` or a timer fails and changes nothing, even if the method catches the error. A class with
- * an async method, or with a handler for requests or WebSockets, is refused at once.
+ * async methods, a `fetch` handler, both key-value APIs of `ctx.storage`, transactions, the alarm,
+ * `blockConcurrencyWhile`, `waitUntil`, `ctx.id`, variables in `env`, and fields. A call that uses SQL,
+ * anything else of `ctx`, a binding, the global `fetch` or a timer fails and changes nothing, even if
+ * the method catches the error. A class with a handler for WebSockets is refused at once.
+ *
+ * Calls run one at a time, each until its promises have settled. A call that has waited in vain for a
+ * second fails, and changes nothing.
  *
  * One call's writes may have 2 MiB, and the state 10 MiB. A result may have 2 MiB, or 16 MiB if the
  * call has no key and writes nothing. Past a limit, the call throws a RangeError and changes nothing.
@@ -39,14 +42,19 @@ export function replicate<T extends object>(
 
 type Reserved = "alarm" | "fetch" | "connect" | `webSocket${"Message" | "Close" | "Error"}`;
 
+/** The `fetch` of a stub, if the class has that handler. Both bodies are read whole. */
+type Fetcher<T> = T extends { fetch(...args: never): unknown }
+  ? { fetch(input: Request | string | URL, init?: RequestInit): Promise<Response> }
+  : unknown;
+
 /** The methods of the class `T`, as a caller sees them. */
-export type Stub<T> = {
+export type Stub<T> = Fetcher<T> & {
   readonly [Name in Exclude<keyof T & string, Reserved | "then" | "toJSON"> as T[Name] extends (
     ...args: never
   ) => unknown
     ? Name
     : never]: T[Name] extends (...args: infer Args) => infer Result
-    ? (...args: Args) => Promise<Result>
+    ? (...args: Args) => Promise<Awaited<Result>>
     : never;
 };
 

@@ -38,20 +38,19 @@ func TestSimulationKitRunsAClassThatImportsTheRuntime(t *testing.T) {
 	require.Regexp(t, `commands: [1-9]`, output)
 }
 
-func TestSimulationKitRejectsStorageInAPromiseCallback(t *testing.T) {
+func TestSimulationKitRejectsStorageAfterACall(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)
 	write(t, dir, "test.js", `import { simulateObject } from "`+packageName+`/testing";
-		for (const wait of [() => null, () => crypto.subtle.digest("SHA-256", new Uint8Array())]) {
-			class Careless {
-				constructor(ctx) { this.kv = ctx.storage.kv; }
-				async #save() { await wait(); this.kv.put("a", 1); }
-				save() { this.#save(); }
-			}
-			await simulateObject({ class: Careless, call: () => ["save"], runs: 1 })
-				.catch((error) => console.log(String(error).split("\n")[0]));
-		}`)
-	require.Regexp(t, `^(SimulationError: .* after the method has returned.*\s*){2}$`,
+		const earlierTimer = setTimeout;
+		class Careless {
+			constructor(ctx) { this.kv = ctx.storage.kv; }
+			async #save() { await new Promise((resume) => earlierTimer(resume)); this.kv.put("a", 1); }
+			save() { this.#save(); }
+		}
+		await simulateObject({ class: Careless, call: () => ["save"], runs: 1 })
+			.catch((error) => console.log(String(error)));`)
+	require.Regexp(t, `^SimulationError: .* after the method has returned`,
 		run(t, dir, "node", "test.js"))
 }
 
@@ -83,7 +82,13 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	d.deploy(script)
 	require.Equal(t, "RangeError: A1 is taken", invoke("/hold", `"A1"`))
 
-	for use := range strings.FieldsSeq("fetch beacon timer binding imported sql sockets") {
+	for _, work := range []string{`"body"`, `"compression"`, `"hashing"`} {
+		require.Nil(t, invoke("/saveAfter", work))
+		require.Equal(t, true, invoke("/take", work), "the unawaited write after %s", work)
+	}
+	require.Equal(t, "unnoticed", invoke("/bystand", ""))
+
+	for use := range strings.FieldsSeq("fetch beacon timer binding imported sql sockets forever") {
 		require.Contains(t, invoke("/misuse", `"`+use+`"`), "a replicated class cannot use", use)
 	}
 	for _, method := range []string{"hold", "save", "restore"} {
@@ -95,9 +100,9 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	require.Equal(t, "opera,A1", invoke("/describe", ""))
 	awaitProblems(0)
 
-	require.Contains(t, invoke("/misuse", `"late"`), "its storage after the method has returned")
-	require.Equal(t, "opera,A1", invoke("/describe", ""))
+	invoke("/saveTooLate", "")
 	require.Contains(t, awaitProblems(1)[0], "ran code after a method had returned")
+	require.Equal(t, "opera,A1", invoke("/describe", ""))
 
 	require.Equal(t, "changed,changed,changed,live,1012", invoke("/follow", ""))
 }

@@ -59,8 +59,8 @@ export interface SimulationOptions<A extends Replicated = Replicated, B extends 
  *
  * - The calls are linearizable: one run of each counts, on the keys that the one before it left.
  * - No call is refused or exceeds a limit, and the invariant holds.
- * - Each method that `call` names exists, the alarm never throws, and no promise callback uses the
- *   storage.
+ * - Each method that `call` names exists, the alarm never throws, and no code uses the storage after
+ *   its call has ended.
  * - Old code never follows new code without a rollback.
  * - After the faults, `status()` reports no problems, and any two objects can answer.
  *
@@ -76,12 +76,14 @@ export interface ObjectSimulationReport extends Omit<SimulationReport, "restores
   commonestError?: string;
 }
 
-/** The name of a method of `T`, followed by its arguments. */
+/** The name of a method of `T`, followed by its arguments. `fetch` takes a URL and options. */
 export type CallOf<T> = object extends T
   ? readonly [method: string, ...args: unknown[]]
   : {
       [Name in keyof T]: T[Name] extends (...args: infer Args) => unknown
-        ? readonly [Name, ...Args]
+        ? Name extends "fetch"
+          ? readonly [Name, url: string, init?: RequestInit]
+          : readonly [Name, ...Args]
         : never;
     }[keyof T];
 

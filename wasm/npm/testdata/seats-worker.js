@@ -4,6 +4,37 @@
 import { DurableObject, env as importedEnv } from "cloudflare:workers";
 import { group, listen, replicate, stub } from "@synodlab/synod/replicated";
 
+const earlierTimer = setTimeout;
+const globals = () => [
+  fetch,
+  setTimeout,
+  scheduler,
+  crypto.subtle.digest,
+  Response.prototype.text,
+];
+const earlierGlobals = globals();
+
+/** Returns a stream that ends long after the call would have been answered, as on a busy machine. */
+function slowStream() {
+  const end = (stream) => {
+    stream.enqueue(new Uint8Array(100));
+    stream.close();
+  };
+  return new ReadableStream({ start: (stream) => void earlierTimer(end, 300, stream) });
+}
+
+const WORK = {
+  body: () => new Response(slowStream()).text(),
+  async compression() {
+    for await (const _ of slowStream().pipeThrough(new CompressionStream("gzip")));
+  },
+  async hashing() {
+    const hasher = new crypto.DigestStream("SHA-256");
+    slowStream().pipeTo(hasher);
+    await crypto.subtle.digest("SHA-256", await hasher.digest);
+  },
+};
+
 class Seats extends DurableObject {
   kv = this.ctx.storage.kv;
 
@@ -22,8 +53,17 @@ class Seats extends DurableObject {
     for (const [seat] of this.kv.list()) this.kv.delete(seat);
   }
 
-  misuse(name) {
+  saveAfter(work) {
+    WORK[work]().then(() => this.kv.put(work, true));
+  }
+
+  take(key) {
+    return this.kv.delete(key);
+  }
+
+  async misuse(name) {
     this.kv.put("misused", true);
+    await new Response("text").text();
     const uses = {
       fetch: () => fetch("data:,"),
       beacon: () => navigator.sendBeacon("data:,"),
@@ -32,14 +72,13 @@ class Seats extends DurableObject {
       imported: () => importedEnv.SEATS.getByName("other"),
       sql: () => this.ctx.storage.sql,
       sockets: () => this.ctx.getTags(),
-      late: () => this.#saveLater(),
+      forever: () => new TransformStream().readable.getReader().read(),
     };
     uses[name]();
   }
 
-  async #saveLater() {
-    await Promise.resolve();
-    this.kv.put("late", true);
+  saveTooLate() {
+    earlierTimer(() => this.kv.put("late", true), 300);
   }
 }
 
@@ -69,11 +108,27 @@ async function follow(env) {
   return events.join();
 }
 
+/** Uses the globals and a binding while a call is waiting. */
+async function bystand(env) {
+  let isAnswered = false;
+  const call = stub(env.SEATS, "other")
+    .saveAfter("body")
+    .finally(() => (isAnswered = true));
+  while (!isAnswered) {
+    await scheduler.wait(20);
+    importedEnv.SEATS.idFromName("any");
+    if (globals().some((value, i) => value !== earlierGlobals[i])) return "a global has changed";
+  }
+  await call;
+  return "unnoticed";
+}
+
 const UPGRADE = { headers: { Upgrade: "websocket" } };
 
 async function answer(path, args, env) {
   const [, first, second] = path.split("/");
   if (first === "follow") return follow(env);
+  if (first === "bystand") return bystand(env);
   if (first === "group") return group(env.SEATS, "opera")[second](...args);
   if (first === "fetch") return (await env.SEATS.getByName("opera").fetch("http://a")).text();
   if (first === "raw") return env.SEATS.getByName("opera/0")[second](...args);

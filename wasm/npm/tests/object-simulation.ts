@@ -16,7 +16,7 @@ import { preload } from "../src/testing/platform";
 import { emptyReport, SimulationError } from "../src/testing/trial";
 import { Store } from "./object/fixtures";
 
-/** Returns one version of a class with random results, errors, a cached field and an alarm. */
+/** Returns one version of a class with random results, errors, a cached field, promises and an alarm. */
 function seats(version: number): ObjectWorkload {
   class Seats extends Store {
     holdBriefly(seat: string): void {
@@ -25,18 +25,31 @@ function seats(version: number): ObjectWorkload {
       this.wakeIn(1000 * version);
     }
 
-    override alarm(): void {
-      const seat = this.kv.get<string>("expires");
+    /** Its last write follows real work that it does not await. */
+    async audit(seat: string): Promise<unknown> {
+      const { storage } = this.ctx;
+      const ticket = await storage.transaction(async (txn) => {
+        await txn.put("auditing", seat);
+        return txn.get(seat);
+      });
+      const hash = crypto.subtle.digest("SHA-1", new Uint8Array(8));
+      void hash.then(() => this.kv.delete("auditing"));
+      return ticket;
+    }
+
+    override async alarm(): Promise<void> {
+      const seat = await this.ctx.storage.get<string>("expires");
       if (!seat) this.kv.put("rang twice", true);
       this.kv.delete(seat ?? "");
       this.kv.delete("expires");
     }
   }
   const methods = ["add", "total", "hold", "hold", "holdBriefly", "delete", "delete", "get"];
+  methods.push("audit");
   return {
     class: Seats,
     call: (random) => [random.pick(methods), random.pick(["A1", "A2"])],
-    invariant: (entries) => !entries.has("rang twice"),
+    invariant: (entries) => !entries.has("rang twice") && !entries.has("auditing"),
   };
 }
 

@@ -22,6 +22,10 @@ class PlainSeats {
     return this.free();
   }
 
+  async count(): Promise<number> {
+    return this.capacity;
+  }
+
   alarm(): void {}
 
   private free(): number {
@@ -31,12 +35,27 @@ class PlainSeats {
 
 export class Seats extends replicate(PlainSeats) {}
 
+class PlainCounter {
+  async fetch(request: Request): Promise<Response> {
+    return new Response(await request.text());
+  }
+}
+
+export class Counter extends replicate(PlainCounter) {}
+
+export async function request(env: { COUNTER: DurableObjectNamespace<Counter> }) {
+  const counter = stub(env.COUNTER, "visits");
+  (await counter.fetch("https://counter/add", { method: "POST" })) satisfies Response;
+  (await counter.fetch(new Request("https://counter"))) satisfies Response;
+}
+
 export async function use(env: { SEATS: DurableObjectNamespace<Seats>; UNTYPED: object }) {
   const inferred = stub(env.SEATS, "opera", { locations: ["wnam", "enam", "weur"], key: "k" });
   const named = stub<Seats>(env.UNTYPED, "opera");
   for (const seats of [inferred, named]) {
     (await seats.hold("A1", "alice")) satisfies { ticket: string } | null;
     (await seats.status()) satisfies number;
+    seats.count().then((count) => count satisfies number);
   }
 
   // @ts-expect-error: the method is misspelled
@@ -53,6 +72,8 @@ export async function use(env: { SEATS: DurableObjectNamespace<Seats>; UNTYPED: 
   inferred.status() satisfies number;
   // @ts-expect-error: only the group runs the alarm
   await inferred.alarm();
+  // @ts-expect-error: the class has no such handler
+  await inferred.fetch("https://seats");
   // @ts-expect-error: the method is private
   await inferred.free();
   // @ts-expect-error: a field is no method

@@ -1,37 +1,29 @@
 // Keeps a method from doing what cannot be replicated. A refusal fails the whole call, even if the
 // method catches it, because the class would otherwise behave differently without anyone noticing.
 
-import * as workers from "../replicated/base";
 import { bytesOf, isPlainJson, Unstorable } from "../replicated/codec";
-import { type Replacement, withReplaced } from "../replicated/seeded";
 import { Cloner, USE_PLAIN } from "./cloner";
+import { type Bindings, currentInvocation, type Invocation, type Owner } from "./invocation";
 
-const SENDING =
+export const SENDING =
   "a message would leave before the writes are stored; return what is needed, and let the caller send it";
-const USE_ALARM = "call ctx.storage.setAlarm, and do the work in a method alarm()";
-
-/** Stands for the instances that share a storage. */
-export interface Owner {
-  /** Is called when code uses the storage or a binding although no call is running. */
-  onLateUse(error: TypeError): void;
-}
-
-/** The call that is running. There is at most one, because methods are synchronous. */
-let running: { owner: Owner; refusal?: TypeError } | undefined;
+export const USE_LISTEN = "let browsers follow the group through listen()";
 
 export function refuse(what: string, remedy: string, owner?: Owner): never {
   const error = new TypeError(`a replicated class cannot use ${what}: ${remedy}`);
-  if (running) running.refusal ??= error;
+  const invocation = currentInvocation();
+  if (invocation) invocation.fail(error);
   // The error will probably only reject a promise that nobody awaits.
   else owner?.onLateUse(error);
   throw error;
 }
 
-export function checkRunning(owner: Owner): void {
-  if (running?.owner === owner) return;
-  refuse(
+export function checkRunning(owner: Owner): Invocation {
+  const invocation = currentInvocation();
+  if (invocation?.owner === owner && !invocation.hasEnded) return invocation;
+  return refuse(
     "its storage after the method has returned",
-    "do the work in the method itself, not after an await or in a promise callback",
+    "await the work in the method, or pass its promise to ctx.waitUntil",
     owner,
   );
 }
@@ -47,57 +39,36 @@ export function encodeValue(value: unknown, name: string): string {
   }
 }
 
-/** Returns a stand-in that can be kept in a field, but not used. */
-function standIn(target: object, trap: () => never): object {
-  return new Proxy(target, { get: trap, apply: trap, construct: trap });
-}
-
-function blocked(name: string, owner: Owner): object {
-  return standIn({}, () => refuse(name, SENDING, owner));
-}
-
-function blockedGlobal(name: string, remedy: string): object {
-  return standIn(class {}, () => refuse(name, remedy));
-}
-
-export interface Bindings {
-  env: object;
-  exports: object;
+/**
+ * Returns a stand-in that a call can keep in a field, but not use. A library may keep it too, so
+ * outside calls it acts as the real thing.
+ */
+export function blocked(name: string, remedy: string, real: unknown): object {
+  const use = () => (currentInvocation() ? refuse(name, remedy) : (real as () => unknown));
+  // A bound function has no fixed properties, which a proxy would have to report as they are.
+  const target = typeof real === "function" ? class {}.bind(null) : {};
+  const standIn: object = new Proxy(target, {
+    apply: (_, self, args) => Reflect.apply(use(), self, args),
+    construct: (_, args, as) => Reflect.construct(use(), args, as === standIn ? use() : as),
+    get(_, key) {
+      const value: unknown = Reflect.get(use(), key);
+      if (typeof value !== "function" || typeof real === "function") return value;
+      // The runtime's methods reject a proxy as their receiver.
+      return new Proxy(value, { apply: (method, _, args) => Reflect.apply(method, use(), args) });
+    },
+  });
+  return standIn;
 }
 
 /** Keeps the variables and secrets of a Worker, and blocks its other bindings. */
-export function blockBindings(env: object, owner: Owner): Bindings {
+export function blockBindings(env: object, exports: unknown): Bindings {
   const isData = (value: unknown) => isPlainJson(value) || bytesOf(Object(value));
   const entries = Object.entries(env).map(([name, value]) => [
     name,
-    isData(value) ? value : blocked(`env.${name}`, owner),
+    isData(value) ? value : blocked(`env.${name}`, SENDING, value),
   ]);
-  return { env: Object.fromEntries(entries), exports: blocked("the Worker's exports", owner) };
-}
-
-const SENDERS = ["fetch", "caches", "WebSocket", "EventSource"];
-const TIMERS = ["setTimeout", "setInterval", "scheduler"];
-const BLOCKED_GLOBALS = [
-  ...SENDERS.map((name): Replacement => [globalThis, name, blockedGlobal(name, SENDING)]),
-  ...TIMERS.map((name): Replacement => [globalThis, name, blockedGlobal(name, USE_ALARM)]),
-];
-
-if (globalThis.navigator)
-  BLOCKED_GLOBALS.push([navigator, "sendBeacon", blockedGlobal("sendBeacon", SENDING)]);
-
-/** Runs the user's code on the storage of `owner`. The bindings replace those that it can import. */
-export function confine<T>(owner: Owner, { env, exports }: Bindings, work: () => T): T {
-  const call: typeof running = { owner };
-  running = call;
-  try {
-    const result = withReplaced(BLOCKED_GLOBALS, () =>
-      workers.withEnvAndExports(env, exports, work),
-    );
-    if (call.refusal) throw call.refusal;
-    return result;
-  } catch (error) {
-    throw call.refusal ?? error;
-  } finally {
-    running = undefined;
-  }
+  return {
+    env: Object.fromEntries(entries),
+    exports: blocked("the Worker's exports", SENDING, exports),
+  };
 }

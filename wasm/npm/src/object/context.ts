@@ -1,69 +1,34 @@
 // The `ctx` that a replicated class gets. Whatever it does not offer is refused with a remedy.
 
-import { MAX_TIME } from "../replicated/timers";
-import { checkRunning, refuse } from "./confine";
+import { checkRunning, refuse, USE_LISTEN } from "./confine";
 import type { Draft } from "./draft";
-import { createKv } from "./kv";
+import { checkCallback, createStorage } from "./storage";
 
-const USE_KV = "use the synchronous methods of ctx.storage.kv";
-const USE_LISTEN = "let browsers follow the group through listen()";
 const REMEDIES: Record<string, string> = {
-  getAlarm: "it returns a promise, so keep the alarm's time in a key",
-  transaction: "use transactionSync",
-  deleteAll: "delete the keys that kv.list() returns, or call destroy() on the group",
-  blockConcurrencyWhile: "a constructor can read and write ctx.storage.kv directly",
-  waitUntil: "let the caller do asynchronous work",
   acceptWebSocket: USE_LISTEN,
   getWebSockets: USE_LISTEN,
   setWebSocketAutoResponse: USE_LISTEN,
 };
 
-/** The results of setAlarm and deleteAlarm, which a method may return by mistake. */
-export const ALARM_PROMISES = new WeakSet<object>();
-
-function alarmPromise(): Promise<void> {
-  const promise = Promise.resolve();
-  ALARM_PROMISES.add(promise);
-  return promise;
-}
-
-function checkAlarmTime(time: unknown): number {
-  const at = typeof time === "number" || time instanceof Date ? Math.trunc(Number(time)) : 0;
-  if (at > 0 && at <= MAX_TIME) return at;
-  return refuse("this alarm time", "pass a Date or milliseconds, from 1970 to the year 2159");
-}
-
-function createStorage(draft: Draft, hasAlarm: boolean): object {
-  const storage = {
-    kv: createKv(draft),
-    transactionSync(work: () => unknown): unknown {
-      checkRunning(draft);
-      const rollBack = draft.savepoint();
-      try {
-        return work();
-      } catch (error) {
-        rollBack();
-        throw error;
-      }
-    },
-    setAlarm(time: unknown): Promise<void> {
-      checkRunning(draft);
-      if (!hasAlarm) refuse("setAlarm without a handler", "add a method alarm()");
-      draft.alarm = { at: Math.max(checkAlarmTime(time), Date.now()), retries: 0 };
-      return alarmPromise();
-    },
-    deleteAlarm(): Promise<void> {
-      checkRunning(draft);
-      draft.alarm = null;
-      return alarmPromise();
-    },
-  };
-  return new Proxy(storage, {
-    get: (_, name) =>
-      typeof name === "symbol" || name in storage
-        ? Reflect.get(storage, name)
-        : refuse(`ctx.storage.${name}`, REMEDIES[name] ?? USE_KV, draft),
+async function blockConcurrencyWhile(draft: Draft, work: unknown): Promise<unknown> {
+  checkCallback("blockConcurrencyWhile", work);
+  const invocation = checkRunning(draft);
+  return invocation.exclusively(async () => {
+    checkRunning(draft);
+    try {
+      return await work();
+    } catch (error) {
+      // The runtime would reset a plain object, so the method cannot catch this error either.
+      invocation.fail(error);
+      return new Promise(() => {});
+    }
   });
+}
+
+function waitUntil(draft: Draft, work: unknown): void {
+  const log = (error: unknown) =>
+    console.error("synod: a promise in waitUntil has failed:", error);
+  checkRunning(draft).include(Promise.resolve(work).catch(log));
 }
 
 export function createContext(
@@ -77,6 +42,8 @@ export function createContext(
     props: Reflect.get(real, "props"),
     exports,
     storage: createStorage(draft, hasAlarm),
+    blockConcurrencyWhile: (work: unknown) => blockConcurrencyWhile(draft, work),
+    waitUntil: (work: unknown) => waitUntil(draft, work),
   };
   // The constructor of DurableObject accepts only the runtime's context, or an object that inherits
   // from it. So each inherited member has to be hidden, including those of a later runtime.

@@ -1,16 +1,20 @@
 // The state as the leader's calls see it: the table, overlaid with writes that are not chosen yet.
 
-import type { Owner } from "./confine";
-import { type Alarm, type Effect, storedBytes, type Write } from "./format";
+import { type Alarm, storedBytes, type Write } from "./format";
+import type { Owner } from "./invocation";
 import { precedes, SortedMap } from "./sorted";
 import type { Table } from "./table";
 
 export class Draft implements Owner {
   alarm: Alarm | null;
+  /** The alarm whose handler is running. */
+  ringing: Alarm | undefined;
   bytes: number;
   private overlay = new SortedMap<Write>();
   /** For each write of the running call, the text and the part of the overlay that it replaced. */
   private journal: [key: string, text: string | null, write: Write | undefined][] = [];
+  /** Writes that were chosen while the journal may refer to them. */
+  private chosen: Write[] = [];
 
   constructor(
     private table: Table,
@@ -42,11 +46,12 @@ export class Draft implements Owner {
 
   /** Returns a function that undoes all later changes of the running call. */
   savepoint(): () => void {
-    const { alarm, bytes } = this;
-    const { length } = this.journal;
+    const { alarm, bytes, journal } = this;
+    const { length } = journal;
     return () => {
-      for (const [key, , write] of this.journal.splice(length).reverse())
-        this.overlay.set(key, write);
+      // A transaction may outlive a call that has failed.
+      if (journal !== this.journal) return;
+      for (const [key, , write] of journal.splice(length).reverse()) this.overlay.set(key, write);
       this.alarm = alarm;
       this.bytes = bytes;
     };
@@ -67,21 +72,15 @@ export class Draft implements Owner {
 
   endCall(): void {
     this.journal = [];
-  }
-
-  /** Takes over an effect that was made on another draft. */
-  adopt({ writes, alarm }: Effect): void {
-    for (const write of writes) {
-      const [key, text] = write;
-      this.bytes += storedBytes(key, text) - storedBytes(key, this.get(key));
-      this.overlay.set(key, write);
-    }
-    if (alarm !== undefined) this.alarm = alarm;
+    this.ringing = undefined;
+    this.release(this.chosen.splice(0));
   }
 
   /** Forgets writes that the table now has, unless a later call has replaced them. */
   release(writes: Write[]): void {
-    for (const write of writes)
-      if (this.overlay.get(write[0]) === write) this.overlay.set(write[0], undefined);
+    for (const write of writes) {
+      if (this.journal.length) this.chosen.push(write);
+      else if (this.overlay.get(write[0]) === write) this.overlay.set(write[0], undefined);
+    }
   }
 }

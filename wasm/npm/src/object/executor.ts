@@ -7,6 +7,7 @@ import type { Flags, Frame } from "../replicated/links";
 import type { Member } from "../replicated/member";
 import type { Outcome } from "../replicated/outcome";
 import { toText } from "../replicated/parts";
+import { NODES } from "../replicated/places";
 import { mayRun, successor } from "./builds";
 import type { LateUses } from "./late";
 import type { Listeners } from "./listeners";
@@ -16,6 +17,10 @@ import type { Table } from "./table";
 
 /** How long a replica may wait in vain for the outcome of its vote before its listeners must go. */
 const DOUBT_MS = 3000;
+/** A plain object loses its fields after this idle time, too. */
+const HIBERNATE_MS = 10_000;
+/** A later change of leader is a failover, and must not be undone for the sake of the fields. */
+const WAKING_MS = 2000;
 const NO_BUILD =
   "calls wait, because no reachable object runs the Worker version of the last call, and no two " +
   "run the same version; finish the deploy or roll it back";
@@ -29,6 +34,7 @@ export class Executor implements hooks.Executor {
   /** An error of the driver in a batch, which the next turn throws. */
   private crash: { error: unknown } | undefined;
   private progress = { applied: 0, at: Date.now() };
+  private wokeAt = Date.now();
 
   constructor(
     private pipeline: Pipeline,
@@ -41,7 +47,8 @@ export class Executor implements hooks.Executor {
 
   get flag(): Flags["build"] {
     if (this.member.state.halted) return undefined;
-    return { id: this.pipeline.program.build, head: this.table.head };
+    const { program, hasInstance } = this.pipeline;
+    return { id: program.build, head: this.table.head, hasInstance: hasInstance || undefined };
   }
 
   get isBusy(): boolean {
@@ -69,7 +76,7 @@ export class Executor implements hooks.Executor {
     if (frame.kind !== "forward") return false;
     const entry = readEntry(bytes);
     const isCall = entry.action ? entry.action.kind === "tick" : entry.checkAfter === undefined;
-    if (isCall) this.queue.add(from, entry, bytes);
+    if (isCall) this.queue.add(from, entry);
     return isCall;
   }
 
@@ -93,9 +100,10 @@ export class Executor implements hooks.Executor {
     }
     queue.expire();
     if (this.hasResumed && !pipeline.flush(outlet)) return;
-    if (pipeline.isRunning || !(queue.size || pipeline.hasSuspects)) return;
+    if (pipeline.isRunning || !queue.size) return;
     // A call that ran before the inherited effects would only have to run again.
     if (log.delivered < this.inherited || !this.mayRunOrHandOver()) return;
+    if (!this.hasResumed && this.defersToInstance()) return;
 
     if (!this.hasResumed) {
       this.hasResumed = true;
@@ -143,6 +151,23 @@ export class Executor implements hooks.Executor {
     this.inherited = undefined;
     this.hasResumed = false;
     this.pipeline.suspend();
+  }
+
+  /**
+   * Any replica may win the election that ends a sleep, but only the last leader has the fields.
+   * Hands over to that one, or waits to hear from it, and reports whether calls must wait.
+   */
+  private defersToInstance(): boolean {
+    const { peers, log, state } = this.member;
+    if (this.pipeline.hasInstance || Date.now() - this.wokeAt > WAKING_MS) return false;
+    const holder = NODES.find((node) => {
+      const { id, head, hasInstance } = peers.flags(node)?.build ?? {};
+      return hasInstance && head === this.table.head && id === this.pipeline.program.build;
+    });
+    if (holder === undefined)
+      return !peers.doneWaiting && this.wokeAt - state.machine.time < HIBERNATE_MS;
+    log.replica.transfer(holder);
+    return true;
   }
 
   private mayRunOrHandOver(): boolean {

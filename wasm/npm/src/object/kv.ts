@@ -19,9 +19,14 @@ export function toKey(value: unknown): string {
 }
 
 /** An argument that is undefined is converted, but one that is missing is an error. */
-function checkCount(method: string, args: unknown[], count: number): unknown[] {
+export function checkCount(method: string, args: unknown[], count: number): unknown[] {
   if (args.length >= count) return args;
   throw new TypeError(`Failed to execute '${method}': parameter ${args.length + 1} is missing.`);
+}
+
+export function checkOptions(options: unknown): void {
+  if (!["object", "function"].includes(typeof (options ?? {})))
+    throw new TypeError("The options must be an object.");
 }
 
 function toLimit(value: unknown): number {
@@ -43,7 +48,9 @@ function toRange({ start, startAfter, end, prefix = "" }: ListOptions): [string,
   return [precedes(from, first) ? first : from, precedes(last, to) ? last : to];
 }
 
-export function createKv(draft: Draft): object {
+export type Kv = ReturnType<typeof createKv>;
+
+export function createKv(draft: Draft) {
   /** The number of lists so far. Only the latest one can continue. */
   let lists = 0;
 
@@ -52,10 +59,9 @@ export function createKv(draft: Draft): object {
     return draft.get(toKey(key));
   }
 
-  function list(options?: ListOptions | null): object {
+  function list(options?: ListOptions | null): Iterable<[string, unknown]> {
     checkRunning(draft);
-    if (!["object", "function"].includes(typeof (options ?? {})))
-      throw new TypeError("List options must be an object.");
+    checkOptions(options);
     let [start, end] = toRange(options ?? {});
     let remaining = toLimit(options?.limit);
     const reverse = Boolean(options?.reverse);

@@ -1,6 +1,7 @@
 // Reports that a class has used its storage or a binding outside a call. The error that this throws
 // is easy to miss, and the call may have been answered already.
 
+import { reason } from "../error";
 import type { Store } from "../replicated/store";
 
 /** The test kit looks for these words in the log. */
@@ -19,8 +20,8 @@ export class LateUses {
     return build === this.build ? [problem!] : [];
   }
 
-  report(error: TypeError): void {
-    const problem = `${this.className} ${LATE_USE}: ${error.message}`;
+  report(error: unknown): void {
+    const problem = `${this.className} ${LATE_USE}: ${reason(error)}`;
     console.error(`synod: ${problem}`, error);
     if (!this.problems.length) this.store.set("lateUse", { build: this.build, problem });
   }

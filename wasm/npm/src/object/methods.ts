@@ -1,13 +1,11 @@
 // Finds the methods of a class that a stub may call, and refuses a class that cannot be replicated.
 
-import { kindOf } from "../replicated/codec";
 import { refuse } from "./confine";
 
 export type Class = new (ctx: object, env: object) => object;
 
-export const USE_SYNC = "make the method synchronous, and let the caller do the I/O";
 /** The runtime would never call these on the wrapped class. */
-const HANDLERS = ["fetch", "connect", "webSocketMessage", "webSocketClose", "webSocketError"];
+const HANDLERS = ["connect", "webSocketMessage", "webSocketClose", "webSocketError"];
 const OPERATIONS = ["status", "trace", "export", "import", "move", "recover", "destroy"];
 
 export function isCallable(methods: Set<string>, method: string): boolean {
@@ -30,10 +28,40 @@ export function methodsOf(Class: Class): Set<string> {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
       if (typeof value !== "function" || name === "constructor" || names.has(name)) continue;
       if (HANDLERS.includes(name))
-        refuse(`the handler ${name}`, "handle requests in the Worker, with stub() and listen()");
-      if (kindOf(value).startsWith("Async")) refuse(`the async method ${name}`, USE_SYNC);
+        refuse(
+          `the handler ${name}`,
+          "handle connections in the Worker, with stub() and listen()",
+        );
       names.add(name);
     }
   }
   return names;
+}
+
+/**
+ * Returns a class that refuses the methods which the exported class overrides, also when another
+ * method calls them. An override cannot run, because its `this` is a replica and not the plain class.
+ * The last two arguments are prototypes.
+ */
+export function refuseOverrides(Class: Class, exported: object, wrapper: object): Class {
+  const names: string[] = [];
+  for (let at = exported; at && at !== wrapper; at = Object.getPrototypeOf(at))
+    names.push(...Object.getOwnPropertyNames(at));
+  const overridden = [...methodsOf(Class)].filter((name) => names.includes(name));
+  if (!overridden.length) return Class;
+
+  class Refusing extends Class {}
+  for (const name of overridden) {
+    const value = () =>
+      refuse(
+        `an override of ${name} in the exported class`,
+        "move it to the class that you pass to replicate()",
+      );
+    Object.defineProperty(Refusing.prototype, name, {
+      value,
+      configurable: true,
+      writable: true,
+    });
+  }
+  return Object.defineProperty(Refusing, "name", { value: Class.name });
 }

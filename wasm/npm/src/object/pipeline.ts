@@ -2,17 +2,12 @@
 //
 // They outlast a lost election and sleep, because a method that computes for seconds costs its
 // leader the office. The replica proposes them again if it returns before the state has changed.
-//
-// A method may leave a promise callback behind that uses the storage, and whose write would be lost.
-// So calls run in batches, and a batch is proposed only in the next turn, after those callbacks. If
-// one has used the storage, the batch is dropped, and its calls run again, one in each turn. A call
-// that then does the same fails.
 
 import type * as api from "@synodlab/synod";
 import { randomId } from "../replicated/address";
 import { digest } from "../replicated/digest";
 import type { Outlet } from "../replicated/effects";
-import { type Entry, type Id, REMEMBER_MS, readEntry, writeEntry } from "../replicated/entry";
+import { type Entry, type Id, REMEMBER_MS, writeEntry } from "../replicated/entry";
 import type { Machine } from "../replicated/machine";
 import { toBytes } from "../replicated/parts";
 import { Answers } from "./answers";
@@ -70,18 +65,17 @@ export class Pipeline {
   private changes = 0;
   /** The entries that wait for a free slot. */
   private outbox: Outgoing[] = [];
-  /** The requests of the last batch, and their entries. */
-  private batch: Request[] = [];
+  /** The entries of the last batch. */
   private held: Outgoing[] = [];
-  private suspects: Request[] = [];
 
   constructor(
     readonly program: Program,
     private table: Table,
   ) {}
 
-  get hasSuspects(): boolean {
-    return this.suspects.length > 0;
+  /** Whether this replica has the instance that ran the last call, and so its fields. */
+  get hasInstance(): boolean {
+    return Boolean(this.runner?.hasInstance) && this.runner?.head === this.table.head;
   }
 
   /** Whether a run of the alarm is finished, and may still be chosen. */
@@ -97,15 +91,12 @@ export class Pipeline {
     this.pending.clear();
     this.keys.clear();
     this.outbox = [];
-    this.batch = [];
     this.held = [];
-    this.suspects = [];
   }
 
   /** Forgets what was proposed, because this replica no longer leads. */
   suspend(): void {
     this.outbox = [];
-    this.suspects = [];
     for (const pending of this.pending.values()) pending.slot = Number.POSITIVE_INFINITY;
   }
 
@@ -143,17 +134,15 @@ export class Pipeline {
     return true;
   }
 
-  /** Runs one suspect, or else requests from the queue, each after the one before has ended. */
+  /** Runs requests from the queue, each after the one before has ended. */
   async runBatch(queue: Queue, machine: Machine, outlet: Outlet): Promise<void> {
     const hasRun = (id: Id) => this.pending.has(String(id)) || Boolean(machine.outcomeOf(id));
     const endAt = Date.now() + BATCH_MS;
-    const suspect = this.suspects.shift();
     const writers = [...this.pending.values()].filter(({ effect }) => effect.writes.length);
     this.changes = this.table.changes + writers.length;
 
     this.isRunning = true;
-    if (suspect) await this.run(suspect, machine, outlet);
-    for (let calls = 0; !suspect && calls < BATCH_CALLS && this.held.length < BATCH_ENTRIES; ) {
+    for (let calls = 0; calls < BATCH_CALLS && this.held.length < BATCH_ENTRIES; ) {
       const request = queue.next(hasRun);
       if (!request) break;
       if (hasRun(request.entry.id)) continue;
@@ -166,55 +155,30 @@ export class Pipeline {
 
     // The next turn must come at once. Besides, an alarm may set the next one for right now, which
     // no request would keep the group awake for.
-    if (suspect || this.held.length || queue.size) outlet.markBusy();
+    if (this.held.length || queue.size) outlet.markBusy();
   }
 
-  /** Releases or drops the last batch. */
+  /** Releases the entries of the last batch together, so that they share rows and messages. */
   endBatch(): void {
-    if (this.runner?.lateUse) this.dropBatch(this.runner);
-    else this.outbox.push(...this.held);
-    this.batch = [];
+    this.outbox.push(...this.held);
     this.held = [];
   }
 
-  private dropBatch({ lateUse, refusal }: Runner): void {
-    const again = this.batch.map(({ from, bytes, isSuspect }) => ({
-      from,
-      bytes,
-      entry: readEntry(bytes),
-      isSuspect: true,
-      // If the method itself was refused, that error is nearer to the cause.
-      fault: isSuspect ? (refusal ?? lateUse) : undefined,
-    }));
-    this.suspects.unshift(...again);
-
-    for (const { entry } of this.batch) {
-      const id = String(entry.id);
-      this.keys.delete(this.pending.get(id)?.header.key);
-      this.pending.delete(id);
-    }
-    this.runner = new Runner(this.program, this.table);
-    for (const { effect } of this.pending.values()) this.runner.adopt(effect);
-  }
-
   private async run(request: Request, machine: Machine, outlet: Outlet): Promise<void> {
-    const { from, entry, fault } = request;
+    const { from, entry } = request;
     const { id, at, key, action, command } = entry;
     const hasKey = key !== undefined;
     // The digest comes first, because the method may change its arguments.
     const header = { id, at, key, effectOf: hasKey ? digest(command) : "" };
     // The entry fetches the key's first outcome. If there is none by then, the call comes again.
     if (hasKey && (machine.hasKey(key) || this.keys.has(key))) {
-      this.batch.push(request);
       this.held.push([toEntry(header, "null"), undefined]);
       return;
     }
 
     this.runner ??= new Runner(this.program, this.table);
     const { runner } = this;
-    const effect = await Promise.resolve(
-      action ? runner.ring(fault) : runner.call(...(command as Call), hasKey, fault),
-    );
+    const effect = await (action ? runner.ring() : runner.call(...(command as Call), hasKey));
     // A snapshot may have replaced the state in the meantime.
     if (!effect || runner !== this.runner) return;
 
@@ -226,7 +190,6 @@ export class Pipeline {
     const pending = { header, effect, isAlarm: Boolean(action), slot: Number.POSITIVE_INFINITY };
     this.pending.set(String(id), pending);
     if (hasKey) this.keys.add(key);
-    this.batch.push(request);
     this.held.push(...toEntries(pending));
   }
 }

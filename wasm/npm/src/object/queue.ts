@@ -9,12 +9,6 @@ import { MAX_REQUESTS } from "../replicated/requests";
 export interface Request {
   from: number;
   entry: Entry;
-  /** The entry as it arrived, because a method may change its arguments. */
-  bytes: Uint8Array;
-  /** It was in a batch that was dropped, and so runs alone. */
-  isSuspect?: boolean;
-  /** The error with which it must fail. */
-  fault?: unknown;
 }
 
 export class Queue {
@@ -26,9 +20,9 @@ export class Queue {
     return this.waiting.size;
   }
 
-  add(from: number, entry: Entry, bytes: Uint8Array): void {
+  add(from: number, entry: Entry): void {
     if (this.waiting.size + this.early.size < 3 * MAX_REQUESTS)
-      this.waiting.set(String(entry.id), { from, entry, bytes });
+      this.waiting.set(String(entry.id), { from, entry });
   }
 
   /** Removes and returns the first request that need not wait for another. */

@@ -17,7 +17,7 @@ import { Executor } from "./executor";
 import { type Effect, FORMAT_VERSION, type Saved } from "./format";
 import { LateUses } from "./late";
 import { type HibernatingState, hangUp, Listeners } from "./listeners";
-import { type Class, methodsOf } from "./methods";
+import { type Class, methodsOf, refuseOverrides } from "./methods";
 import { Pipeline } from "./pipeline";
 import type { Program } from "./runner";
 import { Table } from "./table";
@@ -86,7 +86,8 @@ export const replicate = ((Class: Class) => {
 
     constructor(ctx: HibernatingState, env: object) {
       super(ctx, env);
-      this[EFFECTS] = new Machine({ Class, methods }, ctx, env);
+      const Plain = refuseOverrides(Class, new.target.prototype, Wrapper.prototype);
+      this[EFFECTS] = new Machine({ Class: Plain, methods }, ctx, env);
     }
 
     apply(): never {

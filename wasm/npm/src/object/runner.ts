@@ -1,11 +1,11 @@
-// Runs calls on one instance of the user's class, each on top of the one before, and turns them
-// into effects. A leader drops its runner as soon as one of those effects is not chosen, and with it
-// the fields of that instance.
+// Runs calls on one instance of the user's class, each after the one before has ended, and turns them
+// into effects. A replica drops its runner as soon as one of those effects cannot be chosen, and with
+// it the fields of that instance.
 
 import { randomId } from "../replicated/address";
 import { EXACT, failure, messageOf, type Outcome } from "../replicated/outcome";
-import { type Bindings, blockBindings, confine, encodeValue, refuse } from "./confine";
-import { ALARM_PROMISES, createContext } from "./context";
+import { blockBindings, encodeValue } from "./confine";
+import { createContext } from "./context";
 import { Draft } from "./draft";
 import {
   type Alarm,
@@ -15,7 +15,10 @@ import {
   MAX_WRITE_BYTES,
   type Write,
 } from "./format";
-import { type Class, isCallable, missingMethod, USE_SYNC } from "./methods";
+import { guardGlobals } from "./globals";
+import { handleRequest, type PlainRequest } from "./http";
+import { type Bindings, Invocation } from "./invocation";
+import { type Class, isCallable, missingMethod } from "./methods";
 import type { Table } from "./table";
 
 /** An answer outside the log must fit in one WebSocket message. */
@@ -23,6 +26,8 @@ const MAX_ANSWER_BYTES = 16 << 20;
 const FIRST_RETRY_MS = 2000;
 const MAX_RETRY_MS = 3_600_000;
 const MAX_ERROR_CHARACTERS = 500;
+/** The runtime throws these for mistakes. Any other error is most likely an answer to the caller. */
+const UNEXPECTED = [TypeError, RangeError, ReferenceError, SyntaxError, URIError, DOMException];
 
 /** The user's class, and the arguments of its constructor. */
 export interface Program {
@@ -33,7 +38,7 @@ export interface Program {
   env: object;
   build: string;
   /** Tells the operator that the class has used its storage or a binding outside a call. */
-  reportLateUse(error: TypeError): void;
+  reportLateUse(error: unknown): void;
 }
 
 function checkLimit(what: string, bytes: number, limit: number): void {
@@ -43,15 +48,24 @@ function checkLimit(what: string, bytes: number, limit: number): void {
   );
 }
 
+/** Some log viewers show only the message of an error object. */
+function logError(what: string, error: unknown): void {
+  console.error(`synod: ${what} has failed:`, Object(error).stack ?? error);
+}
+
+/** How a run has ended. An error may have come from the method, or have undone it. */
+interface Ending {
+  writes: Write[];
+  outcome: Outcome;
+  thrown?: { error: unknown; isUnexpected: boolean } | undefined;
+}
+
 export class Runner {
   readonly draft: Draft;
   /** The identity of the state after the last run. */
   head: number;
-  /** The first error of code that ran outside a call. After it, no instance can be trusted. */
-  lateUse: TypeError | undefined;
-  /** The error for which the last run was undone, if it was. */
-  refusal: unknown;
   private instance: object | undefined;
+  private running: Invocation | undefined;
   private bindings: Bindings;
 
   constructor(
@@ -59,48 +73,54 @@ export class Runner {
     private table: Table,
   ) {
     this.draft = new Draft(table, (error) => {
-      if (this.lateUse) return;
-      this.lateUse = error;
       program.reportLateUse(error);
+      this.instance = undefined; // its fields may hold what was not stored
+      // The running call may have set off that code, and then must not seem to have succeeded.
+      this.running?.fail(error);
     });
-    this.bindings = blockBindings(program.env, this.draft);
+    this.bindings = blockBindings(program.env, Reflect.get(program.ctx, "exports"));
     this.head = table.head;
   }
 
-  /** Continues after an effect that another runner has made. */
-  adopt(effect: Effect): void {
-    this.draft.adopt(effect);
-    this.head = effect.head;
+  get hasInstance(): boolean {
+    return this.instance !== undefined;
   }
 
-  /**
-   * The result of a call with an idempotency key must be stored, even if it writes nothing. With a
-   * `fault`, the call fails with that error instead of running.
-   */
-  call(method: string, args: unknown[], hasKey: boolean, fault?: unknown): Effect {
+  /** The result of a call with an idempotency key must be stored, even if it writes nothing. */
+  async call(method: string, args: unknown[], hasKey: boolean): Promise<Effect> {
+    const { draft } = this;
     const { Class, methods } = this.program;
     if (!isCallable(methods, method))
       return this.finish([], failure(new TypeError(missingMethod(Class.name, method))));
-    const { alarm } = this.draft;
-    const { writes, outcome } = this.run(() => this.invoke(method, args), hasKey, fault);
+    const { alarm } = draft;
+    const isDue = alarm && alarm.at <= Date.now();
+
+    const { writes, outcome, thrown } = await this.run(hasKey, () => {
+      // Each failover runs the constructor, which must not replace an alarm that is about to ring.
+      if (isDue && draft.alarm) draft.alarm = alarm;
+      if (method !== "fetch") return this.invoke(method, args);
+      return handleRequest((request) => this.invoke(method, [request]), args[0] as PlainRequest);
+    });
+    if (thrown?.isUnexpected) logError(`${Class.name}.${method}`, thrown.error);
     return this.finish(writes, outcome, alarm);
   }
 
-  /** Runs the alarm, if it is due. With a `fault`, it fails with that error instead. */
-  ring(fault?: unknown): Effect | undefined {
+  /** Runs the alarm, if it is due. */
+  async ring(): Promise<Effect | undefined> {
     const { draft } = this;
     const { alarm } = draft;
     if (!alarm || alarm.at > Date.now()) return undefined;
     const { setFor: scheduledTime = alarm.at, retries: retryCount } = alarm;
-    const { writes, outcome, thrown } = this.run(
-      () => {
-        // As in a plain object, a constructor that sets the alarm cancels this run.
-        if (draft.alarm !== alarm) return;
-        this.invoke("alarm", [{ scheduledTime, retryCount, isRetry: retryCount > 0 }]);
-      },
-      false,
-      fault,
-    );
+
+    let fromConstructor: Alarm | null = null;
+    const { writes, outcome, thrown } = await this.run(false, async () => {
+      if (!draft.alarm) return; // the constructor has deleted it
+      // An alarm that the constructor has set is the next one, unless the handler decides otherwise.
+      if (draft.alarm !== alarm) fromConstructor = draft.alarm;
+      draft.alarm = alarm;
+      draft.ringing = alarm;
+      await this.invoke("alarm", [{ scheduledTime, retryCount, isRetry: retryCount > 0 }]);
+    });
 
     if (thrown) {
       const error = messageOf(outcome).slice(0, MAX_ERROR_CHARACTERS);
@@ -109,31 +129,22 @@ export class Runner {
       // As in a plain object, there is no retry if the handler has set or deleted the alarm.
       const next = draft.alarm === alarm ? retry : draft.alarm;
       draft.alarm = next && { ...next, error };
-      console.error(`synod: the alarm of ${this.program.Class.name} has failed:`, thrown.error);
+      logError(`the alarm of ${this.program.Class.name}`, thrown.error);
     } else if (draft.alarm === alarm) {
-      draft.alarm = null;
+      draft.alarm = fromConstructor;
     }
     return this.finish(writes, `${EXACT}null`, alarm);
   }
 
   /** A method that throws keeps its writes. After a refusal or past a limit, nothing is kept. */
-  private run(work: () => unknown, hasKey: boolean, fault: unknown) {
+  private async run(hasKey: boolean, work: () => unknown): Promise<Ending> {
     const { draft } = this;
     const { bytes, alarm } = draft;
     const rollBack = draft.savepoint();
-    let thrown: { error: unknown } | undefined;
-    this.refusal = undefined;
+    const invocation = new Invocation(draft, this.bindings);
+    this.running = invocation;
     try {
-      if (fault) throw fault;
-      const outcome = confine(draft, this.bindings, (): Outcome => {
-        this.instance ??= this.construct();
-        try {
-          return EXACT + encodeValue(work(), "result");
-        } catch (error) {
-          thrown = { error };
-          return failure(error);
-        }
-      });
+      const { outcome, thrown } = await invocation.run(() => this.attempt(invocation, work));
       const writes = draft.netWrites();
       const written = writes.reduce((n, [key, text]) => n + byteLength(key + (text ?? "")), 0);
       const isStored = hasKey || writes.length > 0 || draft.alarm !== alarm;
@@ -147,11 +158,27 @@ export class Runner {
       return { writes, outcome, thrown };
     } catch (error) {
       rollBack();
-      this.refusal = error;
       this.instance = undefined; // its fields may hold what was undone
-      return { writes: [], outcome: failure(error), thrown: { error } };
+      return { writes: [], outcome: failure(error), thrown: { error, isUnexpected: true } };
     } finally {
+      this.running = undefined;
       draft.endCall();
+    }
+  }
+
+  /** Is the part of a run that belongs to the invocation. It rejects if the constructor throws. */
+  private async attempt(invocation: Invocation, work: () => unknown) {
+    guardGlobals();
+    if (!this.instance) {
+      this.instance = this.construct();
+      await invocation.nextTurn(); // after the constructor's blockConcurrencyWhile
+      if (invocation.hasEnded) throw new Error("the call has failed already");
+    }
+    try {
+      return { outcome: EXACT + encodeValue(await work(), "result") };
+    } catch (error) {
+      const isUnexpected = UNEXPECTED.some((Class) => error instanceof Class);
+      return { outcome: failure(error), thrown: { error, isUnexpected } };
     }
   }
 
@@ -165,13 +192,7 @@ export class Runner {
     const { Class, methods } = this.program;
     // A deploy may have removed the handler of an alarm that is set.
     if (!methods.has(method)) throw new TypeError(`${Class.name} has no method ${method}`);
-    const result = Reflect.apply(Reflect.get(this.instance!, method), this.instance, args);
-    if (!(result instanceof Promise)) return result;
-    result.catch(() => undefined); // the refusal is more useful than an unhandled rejection
-    const remedy = ALARM_PROMISES.has(result)
-      ? "call setAlarm or deleteAlarm without returning its result"
-      : USE_SYNC;
-    return refuse(`the promise that ${method} returns`, remedy);
+    return Reflect.apply(Reflect.get(this.instance!, method), this.instance, args);
   }
 
   private finish(

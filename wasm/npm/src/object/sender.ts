@@ -14,6 +14,8 @@ import { isTicket } from "./answers";
 
 /** How long a call looks for a large answer before it runs again. */
 const SEARCH_MS = 1500;
+/** How long later calls wait for the body of a request, which may come from a slow client. */
+const BODY_MS = 1000;
 
 /** A call's place in the order. */
 class Place {
@@ -28,7 +30,7 @@ class Place {
 
   constructor(
     public previous: Place | undefined,
-    readonly deadline: number,
+    public deadline: number,
   ) {}
 
   /** Returns the last earlier call that is still open. */
@@ -54,20 +56,31 @@ class Place {
   }
 }
 
-type Draft = Omit<Proposal, "id" | "at">;
+export type Draft = Omit<Proposal, "id" | "at">;
 
 export class Sender {
   private last: Place | undefined;
 
   constructor(private newCaller: () => Caller) {}
 
-  async send(draft: Draft): Promise<Outcome> {
+  /** Keeps a place for a call whose arguments are still being read. A slow one goes last. */
+  async sendWhenRead(reading: Promise<Draft>): Promise<Outcome> {
+    const place = this.append(Date.now() + BODY_MS);
+    try {
+      const draft = await reading;
+      return await this.send(draft, place.isOvertaken ? undefined : place);
+    } finally {
+      place.isOpen = false;
+    }
+  }
+
+  async send(draft: Draft, reserved?: Place): Promise<Outcome> {
     const caller = this.newCaller();
     const deadline = Date.now() + caller.timeoutMs;
+    let place = reserved ?? this.append(deadline);
+    place.deadline = deadline;
     let repeats: Outcome | undefined;
     do {
-      const place = new Place(repeats ? undefined : this.last, deadline);
-      if (!repeats) this.last = place;
       const outcome = await deliver(caller, place, { ...draft, repeats });
       if (!isTicket(outcome)) return outcome;
       // The keys have changed since the first run, perhaps through a later call on this stub.
@@ -75,8 +88,14 @@ export class Sender {
       // The answer is lost. The call has changed nothing, so it may run again, but if later calls
       // have overtaken it, then only on the same keys.
       if (this.last !== place) repeats ??= outcome;
+      place = repeats ? new Place(undefined, deadline) : this.append(deadline);
     } while (Date.now() < deadline);
     throw new UnavailableError(`group ${caller.name} could not deliver a large result in time`);
+  }
+
+  private append(deadline: number): Place {
+    this.last = new Place(this.last, deadline);
+    return this.last;
   }
 }
 

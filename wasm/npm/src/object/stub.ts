@@ -6,8 +6,9 @@ import { prepare } from "../replicated/caller";
 import { connect, KEY, OPTIONS } from "../replicated/client";
 import { resultOf } from "../replicated/outcome";
 import { CallCloner } from "./cloner";
+import { type PlainResponse, toPlainRequest, toResponse, unlessAborted } from "./http";
 import type { Call } from "./pipeline";
-import { Sender } from "./sender";
+import { type Draft, Sender } from "./sender";
 
 /** `await` and JSON.stringify look for these, and must not cause a call. */
 const NO_METHODS = ["then", "toJSON"];
@@ -48,11 +49,23 @@ export const stub: typeof api.stub = (namespace, name, options = {}) => {
   const { key, ...groupOptions } = options;
   const sender = new Sender(connect(namespace, name, groupOptions));
 
-  async function call(command: Call): Promise<unknown> {
+  function toDraft(command: Call): Draft {
     const value = prepare(command, "command", new CallCloner(command[0]));
     // A replica would refuse it too, but later calls would wait for it in the meantime.
     if (!value.exact) throw new TypeError(value.problem);
-    return resultOf(await sender.send({ key: key ?? undefined, call: true, value }));
+    return { key: key ?? undefined, call: true, value };
+  }
+
+  async function call(command: Call): Promise<unknown> {
+    return resultOf(await sender.send(toDraft(command)));
+  }
+
+  async function fetch(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
+    const request = new Request(input, init);
+    request.signal.throwIfAborted();
+    const reading = toPlainRequest(request).then((plain) => toDraft(["fetch", [plain]]));
+    const outcome = await unlessAborted(request.signal, sender.sendWhenRead(reading));
+    return toResponse(resultOf(outcome) as PlainResponse, request.url);
   }
 
   function toMethod(method: string): object {
@@ -62,7 +75,7 @@ export const stub: typeof api.stub = (namespace, name, options = {}) => {
     );
   }
 
-  return new Proxy({} as never, {
+  return new Proxy({ fetch } as never, {
     get: (target, method) =>
       typeof method === "symbol" || method in target || NO_METHODS.includes(method)
         ? target[method]

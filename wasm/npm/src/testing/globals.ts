@@ -1,6 +1,8 @@
 // Replaces the global sources of time, randomness and I/O for the duration of a run.
 
 import { format } from "node:util";
+import { listWork, REFUSED_GLOBALS, watched } from "../object/globals";
+import { currentInvocation } from "../object/invocation";
 import { type Network, Socket } from "./network";
 import type { Random } from "./random";
 import { type Scheduler, Task } from "./scheduler";
@@ -95,14 +97,17 @@ function seededCrypto(random: Random): object {
 
 /** Installs the replacements, and returns a function that restores the originals. */
 export function replaceGlobals(network: Network, random: Random, logs: string[]): () => void {
+  const { scheduler } = network;
   const undo: (() => void)[] = [];
+  function define(owner: object, name: string | symbol, property: PropertyDescriptor): void {
+    const old = Object.getOwnPropertyDescriptor(owner, name);
+    Object.defineProperty(owner, name, { ...property, configurable: true });
+    if (old) undo.push(() => Object.defineProperty(owner, name, old));
+    else undo.push(() => Reflect.deleteProperty(owner, name));
+  }
   function replace(owner: object, replacements: object): void {
-    for (const [name, value] of Object.entries(replacements)) {
-      const old = Object.getOwnPropertyDescriptor(owner, name);
-      Object.defineProperty(owner, name, { value, configurable: true, writable: true });
-      if (old) undo.push(() => Object.defineProperty(owner, name, old));
-      else undo.push(() => Reflect.deleteProperty(owner, name));
-    }
+    for (const name of Reflect.ownKeys(replacements))
+      define(owner, name, { value: Reflect.get(replacements, name), writable: true });
   }
   function WebSocketPair() {
     return Socket.pair(network);
@@ -111,9 +116,15 @@ export function replaceGlobals(network: Network, random: Random, logs: string[])
     return { request, response };
   }
   const log = (...parts: unknown[]) => logs.push(format(...parts));
-  replace(globalThis, { ...virtualTime(network.scheduler), Response: Message, WebSocketPair });
-  replace(globalThis, { WebSocketRequestResponsePair });
-  replace(performance, { now: () => network.scheduler.now });
+  const hold = (work: Promise<unknown>) => (currentInvocation() ? scheduler.hold(work) : work);
+  for (const [prototype, name] of listWork())
+    replace(prototype, { [name]: watched(Reflect.get(prototype, name), hold) });
+  replace(globalThis, { ...virtualTime(scheduler), WebSocketPair, WebSocketRequestResponsePair });
+  // A call must be refused for using these, although Node lacks some of them.
+  for (const name of Object.keys(REFUSED_GLOBALS))
+    if (!(name in globalThis)) replace(globalThis, { [name]: undefined });
+  define(globalThis, "Response", { get: () => (currentInvocation() ? real.Response : Message) });
+  replace(performance, { now: () => scheduler.now });
   replace(Math, { random: () => random.fraction() });
   replace(crypto, seededCrypto(random));
   replace(console, { warn: log, error: log });

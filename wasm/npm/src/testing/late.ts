@@ -3,7 +3,7 @@
 import { format } from "node:util";
 import { LATE_USE } from "../object/late";
 
-/** Real work, such as that of crypto.subtle, may only end when the simulation has. */
+/** Work that Synod cannot see, such as a real timer, may only end when the simulation has. */
 const GRACE_MS = 20;
 
 /** Any other rejection ends the process, as it would without this listener. */

@@ -4,6 +4,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
+import { handleRequest, toPlainRequest } from "../object/http";
+import { currentInvocation } from "../object/invocation";
 import type { Outcome } from "./history";
 import type { Run, Runs } from "./runs";
 
@@ -46,20 +48,20 @@ export function recorded(workload: api.ObjectWorkload, runs: Runs, deploy: () =>
       private env: object,
     ) {}
 
-    call(request: Request) {
-      const [number, outcome] = this.#run(request, false);
+    async call(request: Request) {
+      const [number, outcome] = await this.#run(request, false);
       if ("error" in outcome) throw Object.assign(new Error(outcome.error), { number });
       const padding = runs.get(number)!.wrote ? "" : "x".repeat(request.padding);
       return { number, result: outcome.result, padding };
     }
 
-    alarm(info: object): void {
+    async alarm(info: object): Promise<void> {
       const request = { id: crypto.randomUUID(), call: ["alarm", info], padding: 0 };
-      const [, outcome] = this.#run(request, true);
+      const [, outcome] = await this.#run(request, true);
       if ("error" in outcome) throw new Error(outcome.error);
     }
 
-    #run({ id, call, padding }: Request, isAlarm: boolean): [number, Outcome] {
+    async #run({ id, call, padding }: Request, isAlarm: boolean): Promise<[number, Outcome]> {
       const { kv } = this.ctx.storage;
       const mark = kv.get(MARK) as [number, string] | undefined;
       const parent = runs.get(mark?.[0]);
@@ -70,7 +72,11 @@ export function recorded(workload: api.ObjectWorkload, runs: Runs, deploy: () =>
         violation = "the keys differ from those that the last write left";
       if (this.#user && this.#latest !== parent) violation = "the instance is from another state";
 
-      const outcome = attempt(() => this.#invoke(structuredClone(call)));
+      const outcome = await this.#invoke(structuredClone(call)).then<Outcome, Outcome>(
+        (result) => ({ result }),
+        (error) => ({ error: reason(error) }),
+      );
+      await currentInvocation()!.finishOtherWork();
       if (isAlarm && "error" in outcome) violation ??= `the alarm fails: ${outcome.error}`;
       const after = new Map(kv.list());
       const wrote = isAlarm || !isDeepStrictEqual(before, after);
@@ -92,10 +98,16 @@ export function recorded(workload: api.ObjectWorkload, runs: Runs, deploy: () =>
       return [number, outcome];
     }
 
-    #invoke([method, ...args]: unknown[]): unknown {
+    async #invoke([method, ...args]: unknown[]): Promise<unknown> {
       if (method === undefined) return undefined;
-      this.#user ??= Reflect.construct(workload.class, [this.ctx, this.env]);
-      return this.#user![method as string]!(...args);
+      if (!this.#user) {
+        this.#user = Reflect.construct(workload.class, [this.ctx, this.env]);
+        await currentInvocation()!.nextTurn(); // after its blockConcurrencyWhile
+      }
+      const invoke = (...args: unknown[]) => this.#user![method as string]!(...args);
+      if (method !== "fetch") return invoke(...args);
+      const request = new globalThis.Request(...(args as [string, RequestInit]));
+      return handleRequest(invoke, await toPlainRequest(request));
     }
 
     #copy(outcome: Outcome): Outcome {

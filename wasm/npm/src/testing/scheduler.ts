@@ -5,6 +5,10 @@
 export const EPOCH = Date.UTC(2030, 0, 1);
 /** A run with this many events in a row at the same time is in an endless loop. */
 const MAX_SIMULTANEOUS = 1_000_000;
+/** The real time after which an event no longer waits for real work, which may never end. */
+const MAX_HOLD_MS = 5000;
+
+const real = { setTimeout, clearTimeout };
 
 /** A place on the network, with its own clock. */
 export interface Host {
@@ -58,6 +62,7 @@ export class Scheduler {
   /** The pending tasks. The next one is at the end. */
   #queue: Task[] = [];
   #onTask = () => {};
+  #held: Promise<unknown>[] = [];
 
   constructor(private main: Actor) {
     this.actor = main;
@@ -78,6 +83,22 @@ export class Scheduler {
 
   after(ms: number, run: () => void, actor?: Actor): Task {
     return this.at(this.now + ms, run, actor);
+  }
+
+  /** Makes real work, such as hashing, a part of the running event, so that a seed repeats. */
+  hold(work: Promise<unknown>): Promise<unknown> {
+    this.#held.push(work.catch(() => undefined));
+    return work;
+  }
+
+  async #finishHeldWork(): Promise<void> {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    await new Promise((resume) => {
+      timer = real.setTimeout(resume, MAX_HOLD_MS);
+      void Promise.all(this.#held.splice(0)).then(resume);
+    });
+    real.clearTimeout(timer);
+    await promiseCallbacks();
   }
 
   /** Calls `body` as the main actor, and runs events until it has finished. */
@@ -107,6 +128,7 @@ export class Scheduler {
         this.actor = task.actor ?? this.main;
         task.run();
         if (task.actor) await promiseCallbacks();
+        while (this.#held.length) await this.#finishHeldWork();
         this.actor.endEvent();
         this.actor = this.main;
       }

@@ -47,6 +47,18 @@ export function showError(error: unknown): string {
   return `threw ${error.constructor.name} ${error.name} ${message}`;
 }
 
+export async function showMessage(message: Request | Response): Promise<string> {
+  const { method, status, statusText, url, headers, body } = message as Request & Response;
+  return show([
+    method,
+    status,
+    statusText,
+    url,
+    [...headers],
+    body && (await message.arrayBuffer()),
+  ]);
+}
+
 /** Changes a value in place, as a class might after it has stored or loaded it. */
 export function mutate(value: unknown): unknown {
   if (value instanceof Date) value.setTime(7);

@@ -1,9 +1,9 @@
 // Runs each generated class as a plain Durable Object and through `replicate`, and compares the two.
 
 import { group, replicate, stub } from "@synodlab/synod";
-import { show, showError } from "./show";
+import { show, showError, showMessage } from "./show";
 
-export { distinct, mutate, show, showError } from "./show";
+export { distinct, mutate, show, showError, showMessage } from "./show";
 
 interface Context {
   id: object;
@@ -15,7 +15,7 @@ interface Context {
     kv: { put(key: string, value: unknown): void; delete(key: string): void };
   };
 }
-type Class = new (ctx: Context, env: object) => { ctx: Context; alarm?(info: object): void };
+type Class = new (ctx: Context, env: object) => { ctx: Context; alarm?(info: object): unknown };
 type Remote = Record<string, (...args: unknown[]) => Promise<unknown>>;
 
 interface Namespace {
@@ -61,6 +61,10 @@ function showRejection(error: Error): string {
   return error.message.startsWith("own") ? showError(error) : "threw";
 }
 
+function showResult(result: unknown): string | Promise<string> {
+  return result instanceof Response ? showMessage(result) : show(result);
+}
+
 function checkEqual(what: string, plain: unknown, wrapped: unknown): void {
   const [expected, actual] = [String(plain), String(wrapped)];
   if (expected === actual) return;
@@ -73,7 +77,7 @@ function checkEqual(what: string, plain: unknown, wrapped: unknown): void {
 /** Whether a plain object's alarm is neither due, nor running, nor about to be retried. */
 async function isAlarmQuiet(plain: Remote): Promise<boolean> {
   if (Number((await plain.alarmTime!()) ?? DISTANT) < DISTANT) return false;
-  // The runtime also hides an alarm that it has begun to run. This call comes after that handler.
+  // The runtime also hides an alarm that it has begun to run. This call comes after its start.
   return !(await plain.awaitsRetry!());
 }
 
@@ -81,9 +85,9 @@ function register(objects: Namespace, name: string, Class: Class): void {
   class Plain extends Class {
     #awaitsRetry = false;
 
-    override alarm(info: object): void {
+    override async alarm(info: object): Promise<void> {
       this.#awaitsRetry = true;
-      super.alarm!(info);
+      await super.alarm!(info);
       this.#awaitsRetry = false;
     }
 
@@ -113,7 +117,7 @@ async function compare(objects: Namespace, name: string, program: Program, repor
 
   for (const [i, { method, args, refusable }] of program.calls.entries()) {
     let refusal: string | undefined;
-    const actual = await wrapped[method]!(...args()).then(show, (error) => {
+    const actual = await wrapped[method]!(...args()).then(showResult, (error) => {
       if (REFUSAL.test(String(error))) refusal = String(error);
       // These come from the group, and must not pass for a throw of the method.
       if (GROUP_FAILURE.test(String(error))) throw error;
@@ -127,7 +131,8 @@ async function compare(objects: Namespace, name: string, program: Program, repor
       continue;
     }
     const run = async () => plain[method]!(...args());
-    checkEqual(what, await run().then(show, showRejection), actual);
+    checkEqual(what, await run().then(showResult, showRejection), actual);
+    await plain.finishWork!();
     report.compared++;
 
     await waitUntil(`the plain alarm after ${what}`, () => isAlarmQuiet(plain));

@@ -73,8 +73,10 @@ scenario("a deposed leader answers nothing, and forgets its fields", STORE, asyn
   // The old leader's instance has counted to 3. It must lead again to show that it has forgotten.
   for (let i = 0; (await roles(rig))[0] !== leader; i++) {
     assert.ok(i < 30);
-    rig.object((await roles(rig))[0]).evict();
+    separate(p, (await roles(rig))[0]);
     await via(p, leader).get("other");
+    p.network.heal();
+    await p.sleep(1000);
   }
   assert.equal(await client(p).total(), 1);
 });

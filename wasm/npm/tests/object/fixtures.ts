@@ -7,7 +7,11 @@ import { NODES, type Rig } from "../replicated/fixtures";
 
 export interface Context {
   id: { name: string };
+  blockConcurrencyWhile<T>(work: () => Promise<T>): Promise<T>;
   storage: {
+    get<T = unknown>(key: string): Promise<T | undefined>;
+    put(key: string, value: unknown): Promise<void>;
+    transaction<T>(work: (txn: Context["storage"]) => Promise<T>): Promise<T>;
     kv: {
       get<T = unknown>(key: string): T | undefined;
       put(key: string, value: unknown): void;

@@ -32,6 +32,25 @@ void test("a refusal in the next version fails the simulation", async () => {
   await assert.rejects(simulation, /a replicated class cannot use fetch/);
 });
 
+void test("the invariant sees an unawaited write of a fetch handler", async () => {
+  class Uploads extends Store {
+    async fetch(request: Request): Promise<Response> {
+      const hash = crypto.subtle.digest("SHA-256", await request.arrayBuffer());
+      void hash.then(() => this.add());
+      return Response.json(this.total(), { status: 201 });
+    }
+  }
+  const simulate = () =>
+    simulateObject({
+      class: Uploads,
+      call: () => ["fetch", "https://uploads", { method: "PUT", body: "text" }],
+      invariant: (entries) => entries.get("total") < 15,
+    }).then(() => assert.fail("the simulation passed"), String);
+  const message = await simulate();
+  assert.match(message, /seed 1: \[\s*'fetch',[^\]]*\]: the invariant returns false/);
+  assert.equal(await simulate(), message);
+});
+
 class Faulty extends Store {
   broken(): void {
     throw new TypeError("a typo");
@@ -70,10 +89,11 @@ void test("the report names the commonest error", async () => {
 });
 
 void test("simulateObject checks its options", async () => {
-  class Async {
-    async wait() {}
+  class Sockets {
+    webSocketClose() {}
   }
-  await assert.rejects(simulateObject({ class: Async, call: () => ["wait"] }), /async method/);
+  const call = () => ["webSocketClose"] as const;
+  await assert.rejects(simulateObject({ class: Sockets, call }), /the handler webSocketClose/);
   await assert.rejects(simulateObject({ class: Store } as never), /call must be a function/);
   // @ts-expect-error: the argument is missing
   await assert.rejects(simulateObject({ class: Store, call: () => ["hold"], runs: 0 }), /runs/);

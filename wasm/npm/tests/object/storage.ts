@@ -6,10 +6,8 @@ import { replicate, stub } from "@synodlab/synod";
 import { SortedMap } from "../../src/object/sorted";
 import { Random } from "../../src/testing/random";
 import { scenario } from "../replicated/fixtures";
-import { type Context, client, STORE, Store } from "./fixtures";
-
-// biome-ignore lint/suspicious/noExplicitAny: the cases use members that the types rightly lack
-type Anything = any;
+import { client, STORE, Store } from "./fixtures";
+import { type Anything, SCRIPTED, type Script, Scripted } from "./scripted";
 
 const byUtf8 = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
@@ -53,27 +51,8 @@ scenario("a list merges stored keys with those that are not chosen yet", STORE, 
   ]);
 });
 
-/** Runs a function as a method. */
-let body: (ctx: Context & Anything, env: Anything) => unknown;
-class Scripted extends Store {
-  run(): unknown {
-    return body(this.ctx, this.env);
-  }
-
-  /** Counts, and then hides whatever the function throws. */
-  swallow(): void {
-    this.add();
-    try {
-      this.run();
-    } catch {
-      // A refusal must fail the call even so.
-    }
-  }
-}
-const SCRIPTED = replicate(Scripted);
-
 scenario("writes before a throw are kept, except in a transaction", SCRIPTED, async (rig, p) => {
-  body = ({ storage }) => {
+  Scripted.script = ({ storage }) => {
     storage.kv.put("kept", 1);
     storage.transactionSync(() => {
       storage.kv.put("kept", 2);
@@ -90,7 +69,7 @@ scenario("writes before a throw are kept, except in a transaction", SCRIPTED, as
 
 scenario("the class sees the group's name, variables and copies", SCRIPTED, async (_, p) => {
   p.env.LIMITS = { seats: 4 };
-  body = ({ id, storage: { kv } }, env) => {
+  Scripted.script = ({ id, storage: { kv } }, env) => {
     const value = { list: [1] };
     kv.put("k", value);
     value.list.push(2);
@@ -115,25 +94,17 @@ scenario("an argument that cannot be sent is named with its method", STORE, asyn
   await assert.rejects(client(p).put("k", { to: [new Buyer()] }), /Buyer at \.to\[0\];/);
 });
 
-scenario("returning the result of setAlarm names the remedy", SCRIPTED, async (_, p) => {
-  body = (ctx) => ctx.storage.setAlarm(Date.now() + 1000);
-  await assert.rejects(client<Scripted>(p).run(), /without returning its result/);
-});
-
 const circular: Record<string, unknown> = {};
 circular.secret = circular;
-const REFUSED: [RegExp, typeof body][] = [
-  [/storage.sql: use the synchronous/, (ctx) => ctx.storage.sql],
-  [/storage.put: use the synchronous/, (ctx) => ctx.storage.put("k", 1)],
-  [/getAlarm: .* keep the alarm's time in a key/, (ctx) => ctx.storage.getAlarm()],
+const REFUSED: [RegExp, Script][] = [
+  [/storage.sql: keep the data in keys/, (ctx) => ctx.storage.sql],
   [/alarm time/, (ctx) => ctx.storage.setAlarm(Number.NaN)],
-  [/blockConcurrencyWhile: a constructor can/, (ctx) => ctx.blockConcurrencyWhile(() => 1)],
-  [/waitUntil/, (ctx) => ctx.waitUntil()],
   [/acceptWebSocket: .* listen\(\)/, (ctx) => ctx.acceptWebSocket()],
   [/ctx.abort/, (ctx) => ctx.abort()],
   [/exports: a message would leave/, (ctx) => ctx.exports.Other],
   [/fetch: a message would leave/, () => fetch("data:,")],
   [/setTimeout: call ctx.storage.setAlarm/, () => setTimeout(() => {})],
+  [/scheduler: call ctx.storage.setAlarm/, () => Object(globalThis).scheduler.wait(1)],
   [/env.OBJECTS: a message would leave/, (_, env) => stub(env.OBJECTS, "other")],
   [
     /an instance of RegExp in a stored value/,
@@ -146,7 +117,7 @@ const REFUSED: [RegExp, typeof body][] = [
 scenario("a refusal fails the call, even if the method catches it", SCRIPTED, async (_, p) => {
   const store = client<Scripted>(p);
   for (const [message, work] of REFUSED) {
-    body = work;
+    Scripted.script = work;
     const error = await store.swallow().then(() => assert.fail(String(message)), String);
     assert.match(error, /^TypeError: a replicated class cannot use/);
     assert.match(error, message);
@@ -156,26 +127,10 @@ scenario("a refusal fails the call, even if the method catches it", SCRIPTED, as
   assert.match(p.logs.join(), /secret is an instance of RegExp/);
 });
 
-scenario("a promise is refused, and so is storage in its callback", SCRIPTED, async (_, p) => {
-  let late: Promise<unknown> | undefined;
-  body = ({ storage: { kv } }) => {
-    kv.put("early", 1);
-    late = Promise.resolve().then(() => kv.put("late", 1));
-    return late;
-  };
-  await assert.rejects(client<Scripted>(p).run(), /the promise that run returns/);
-  await assert.rejects(late!, /after the method has returned/);
-  assert.deepEqual(await client(p).keys(), []);
-});
-
-void test("a class with an async method or a handler is refused at once", () => {
-  class Async extends Store {
-    override async alarm() {}
-  }
+void test("a class with a handler for WebSockets is refused at once", () => {
   class Sockets extends Store {
     webSocketMessage() {}
   }
-  assert.throws(() => replicate(class extends Async {}), /async method alarm: make the method/);
   assert.throws(() => replicate(Sockets), /handler webSocketMessage/);
   assert.throws(() => replicate(STORE), /already replicated/);
 });

@@ -1,0 +1,160 @@
+// The `ctx.storage` of a replicated class. As in workerd's SQLite objects, an asynchronous operation
+// takes effect at once, and returns a promise that has already settled.
+
+import { MAX_TIME } from "../replicated/timers";
+import { checkRunning, refuse } from "./confine";
+import type { Draft } from "./draft";
+import { checkCount, checkOptions, createKv, type Kv, toKey } from "./kv";
+import { precedes } from "./sorted";
+
+const USE_KEYS = "keep the data in keys, with ctx.storage.kv or ctx.storage.get and put";
+const IN_TRANSACTION = "Cannot call deleteAll() within a transaction";
+
+function checkAlarmTime(time: unknown): number {
+  const at = typeof time === "number" || time instanceof Date ? Math.trunc(Number(time)) : 0;
+  if (at > 0 && at <= MAX_TIME) return at;
+  return refuse("this alarm time", "pass a Date or milliseconds, from 1970 to the year 2159");
+}
+
+export function checkCallback(method: string, work: unknown): asserts work is CallableFunction {
+  if (typeof work !== "function") throw new TypeError(`${method}() needs a function`);
+}
+
+/** Before compatibility date 2026-02-24, deleteAll() keeps the alarm. */
+function deleteAllDeletesAlarm(): boolean {
+  const flags = Reflect.get(globalThis, "Cloudflare")?.compatibilityFlags;
+  return flags?.delete_all_deletes_alarm ?? true;
+}
+
+/** Returns the methods that the storage and a transaction share. Each begins with `check`. */
+function createOperations(draft: Draft, kv: Kv, hasAlarm: boolean, check: () => void) {
+  /** The options only tune the cache and the gates, which have no counterpart here. */
+  function begin(options: unknown): void {
+    checkRunning(draft);
+    checkOptions(options);
+    check();
+  }
+
+  return {
+    async get(...args: unknown[]): Promise<unknown> {
+      const [keys, options] = checkCount("get", args, 1);
+      begin(options);
+      if (!Array.isArray(keys)) return kv.get(keys);
+      const found = Array.from(keys, toKey).filter((key) => draft.get(key) !== null);
+      found.sort((a, b) => (precedes(a, b) ? -1 : 1));
+      return new Map(found.map((key) => [key, kv.get(key)]));
+    },
+    async list(options?: object): Promise<Map<string, unknown>> {
+      begin(options);
+      return new Map(kv.list(options));
+    },
+    async put(key: unknown, value?: unknown, options?: unknown): Promise<void> {
+      const isMany = Object(key) === key && !Array.isArray(key);
+      begin(isMany ? value : options);
+      if (!isMany && value === undefined)
+        throw new TypeError("put() called with undefined value.");
+      for (const entry of isMany ? Object.entries(key!) : [[key, value]])
+        if (entry[1] !== undefined) kv.put(...entry);
+    },
+    /** Unlike the others, workerd's method throws its errors instead of rejecting. */
+    delete(...args: unknown[]): Promise<boolean | number> {
+      const [keys, options] = checkCount("delete", args, 1);
+      begin(options);
+      if (!Array.isArray(keys)) return Promise.resolve(kv.delete(keys));
+      return Promise.resolve(Array.from(keys, toKey).filter((key) => kv.delete(key)).length);
+    },
+    async getAlarm(options?: unknown): Promise<number | null> {
+      begin(options);
+      const { alarm, ringing } = draft;
+      return alarm && alarm !== ringing ? (alarm.setFor ?? alarm.at) : null;
+    },
+    async setAlarm(time: unknown, options?: unknown): Promise<void> {
+      begin(options);
+      if (!hasAlarm) refuse("setAlarm without a handler", "add a method alarm()");
+      draft.alarm = { at: Math.max(checkAlarmTime(time), Date.now()), retries: 0 };
+    },
+    async deleteAlarm(options?: unknown): Promise<void> {
+      begin(options);
+      draft.alarm = null;
+    },
+  };
+}
+
+export function createStorage(draft: Draft, hasAlarm: boolean): object {
+  const kv = createKv(draft);
+  let openTransactions = 0;
+
+  async function transact(work: CallableFunction): Promise<unknown> {
+    checkRunning(draft);
+    const rollBack = draft.savepoint();
+    let ending: "committed" | "rolled back" | undefined;
+    const end = (how: typeof ending) => {
+      if (ending) return;
+      ending = how;
+      openTransactions--;
+      if (how === "rolled back") rollBack();
+    };
+    const checkOpen = () => {
+      if (ending) throw new Error(`Cannot use a transaction that has been ${ending}`);
+    };
+
+    openTransactions++;
+    try {
+      return await work({
+        ...createOperations(draft, kv, hasAlarm, checkOpen),
+        deleteAll() {
+          throw new Error(IN_TRANSACTION);
+        },
+        rollback() {
+          checkRunning(draft);
+          if (ending === "committed") checkOpen();
+          end("rolled back");
+        },
+      });
+    } catch (error) {
+      end("rolled back");
+      throw error;
+    } finally {
+      end("committed");
+    }
+  }
+
+  const storage = {
+    kv,
+    ...createOperations(draft, kv, hasAlarm, () => {}),
+    async deleteAll(options?: unknown): Promise<void> {
+      checkOptions(options);
+      if (openTransactions) throw new Error(IN_TRANSACTION);
+      for (const [key] of kv.list()) kv.delete(key);
+      if (deleteAllDeletesAlarm()) draft.alarm = null;
+    },
+    /** Nothing leaves a call before its writes are stored, so there is nothing to wait for. */
+    async sync(): Promise<void> {
+      checkRunning(draft);
+    },
+    async transaction(work: unknown): Promise<unknown> {
+      checkCallback("transaction", work);
+      return checkRunning(draft).exclusively(() => transact(work));
+    },
+    transactionSync(work: () => unknown): unknown {
+      checkRunning(draft);
+      const rollBack = draft.savepoint();
+      openTransactions++;
+      try {
+        return work();
+      } catch (error) {
+        rollBack();
+        throw error;
+      } finally {
+        openTransactions--;
+      }
+    },
+  };
+  return new Proxy(storage, {
+    // A promise looks for `then` when an async function returns the storage.
+    get: (_, name) =>
+      typeof name === "symbol" || name in storage || name === "then"
+        ? Reflect.get(storage, name)
+        : refuse(`ctx.storage.${name}`, USE_KEYS, draft),
+  });
+}
