@@ -35,6 +35,9 @@ func callBinding(ctx context.Context, group, method, key string, input []byte) r
 }
 
 func readReply(v js.Value) reply {
+	if v.Get("gone").Truthy() {
+		return reply{err: ErrResultGone}
+	}
 	array := v.Get("result")
 	if array.IsUndefined() {
 		return reply{err: errors.New(v.Get("error").String()), refused: v.Get("refused").Bool()}

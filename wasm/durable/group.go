@@ -11,6 +11,10 @@ import (
 // once. After any other error it has not, and never will.
 var ErrUnknownOutcome = errors.New("the outcome of the command is unknown")
 
+// ErrResultGone means that the command has taken effect, but that the group has given up its large
+// result to save memory. Do not retry. Such an error also matches [ErrUnknownOutcome].
+var ErrResultGone = errors.New("the command has run, but its large result is no longer kept")
+
 // maxInputBytes is the size of a command that fits into a log entry of 64 KiB in base64.
 const maxInputBytes = 48_000
 
@@ -36,6 +40,7 @@ func (g Group) Do(ctx context.Context, command []byte) (result []byte, err error
 // DoWithKey is like [Group.Do], but is safe to repeat after any error. For ten minutes after the
 // command is executed, a call with the same idempotency key gets the first result, and a different
 // command with that key is refused. The key is UTF-8 of up to 256 bytes, and "" is no key.
+// If the group has given up that result, the error matches [ErrResultGone].
 func (g Group) DoWithKey(ctx context.Context, key string, command []byte) (result []byte, err error) {
 	if len(key) > maxKeyBytes || !utf8.ValidString(key) {
 		return nil, fmt.Errorf("the key %.40q must be UTF-8 of at most %d bytes", key, maxKeyBytes)

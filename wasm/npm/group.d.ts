@@ -126,7 +126,8 @@ export interface Group<Command = unknown, Query = unknown> {
 export interface GroupClient<Command = unknown, Query = unknown> extends Group<Command, Query> {
   /**
    * Executes a command exactly once, and returns the result of `apply` or throws its error. For ten
-   * minutes, calls with the same `key` get the outcome of the first one.
+   * minutes, calls with the same `key` get the outcome of the first one. If that was large and has
+   * been given up, they get an error with the name "ResultGoneError".
    */
   propose<Result = unknown>(
     command: Command,

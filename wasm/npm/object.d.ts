@@ -72,6 +72,7 @@ export interface StubOptions extends GroupOptions {
   /**
    * An idempotency key of up to 256 characters. For ten minutes, the same call with the same key
    * gets the first result or error, without running the method. Another call with it is a TypeError.
+   * If a large result has been given up, the error has the name "ResultGoneError".
    * Null, as from `headers.get()`, counts as no key.
    */
   key?: string | null | undefined;

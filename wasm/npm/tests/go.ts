@@ -28,6 +28,7 @@ async function call(
     new Promise<Reply>((resolve) => env["synod:1"]!("g", method, bytes(input), resolve, key));
   const reply = await goWorker({ fetch }, () => client).fetch(null, {});
   if ("result" in reply) return Buffer.from(reply.result).toString("latin1");
+  if (reply.gone) return "gone";
   return `${reply.refused ? "refused" : "unknown"}: ${reply.error}`;
 }
 
@@ -446,4 +447,9 @@ void test("a Go machine survives the test kit's faults and deploys", async () =>
     deploy: { class: Versioned, command: (random) => bytes(random.pick(["old", "new"])), query },
     runs: SOAK ? 10 : 1,
   });
+});
+
+void test("a handler learns that a result is gone", async () => {
+  const propose = () => Promise.reject(Object.assign(new Error(), { name: "ResultGoneError" }));
+  assert.equal(await call({ propose } as never, "propose", "a", "k"), "gone");
 });

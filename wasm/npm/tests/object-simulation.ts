@@ -69,15 +69,18 @@ const MUTANTS: Record<string, [text: string, replacement: string, failure: RegEx
     const isLocal = machine.code.user.ctx.id.name.endsWith("/" + from);
     if (isLocal && !hasKey && !effect.build && !effect.writes.length && effect.alarm === undefined) {
       this.runner.head = effect.base;
-      return void machine.done.set(String(id), [at, effect.outcome]);
+      return void machine.memory.add(id, at, effect.outcome);
     }`,
     NOT_LINEARIZABLE,
   ],
   "an empty call does not spend its ID": [
-    "if (outcome) this.done.set(String(id), [at, outcome]);",
-    `for (const [other, [, , until]] of this.done) if (until < this.time) this.done.delete(other);
-    const until = entry.command?.writes?.length === 0 ? this.time + 100 : 1e15;
-    if (outcome) this.done.set(String(id), [at, outcome, until]);`,
+    "if (!outcome) return;",
+    `if (!outcome) return;
+    for (const [other, { until }] of memory.ids) if (until < this.time) memory.ids.delete(other);
+    if (key === undefined && command.writes?.length === 0) {
+      memory.add(id, at, outcome);
+      return void (memory.ids.get(String(id)).until = this.time + 100);
+    }`,
     NOT_LINEARIZABLE,
   ],
   "no order among the calls on a stub": [

@@ -7,6 +7,7 @@ import { reason } from "../error";
 import { wasRefused } from "../replicated/doubt";
 import { explainVersions } from "../replicated/guest";
 import { keyReused } from "../replicated/machine";
+import { RESULT_GONE } from "../replicated/memory";
 import { requireBytes } from "./machine";
 import { type KeepTurn, Overloaded, Turns } from "./turns";
 
@@ -19,7 +20,7 @@ const EVENTS = ["fetch", "scheduled", "queue"];
 const turns = new Turns();
 
 type Method = "propose" | "read";
-export type Reply = { result: Uint8Array } | { error: string; refused: boolean };
+export type Reply = { result: Uint8Array } | { error: string; refused: boolean; gone: boolean };
 
 /** Starts a call, and returns a function that drops its reply. An empty `key` is none. */
 export type Binding = (
@@ -48,7 +49,7 @@ async function call(
     // A command with a reused key reaches the log, but is never executed.
     const isKeyReused = key !== undefined && reason(error) === keyReused(key).message;
     const refused = !client || isKeyReused || wasRefused(error);
-    return { error: explainVersions(reason(error)), refused };
+    return { error: explainVersions(reason(error)), refused, gone: Object(error).name === RESULT_GONE };
   }
 }
 

@@ -27,7 +27,7 @@ const BATCH_ENTRIES = 256;
 const BATCH_MS = 100;
 const BATCH_CALLS = 16;
 
-type Header = Pick<Entry, "id" | "at" | "key" | "effectOf">;
+type Header = Pick<Entry, "id" | "at" | "key" | "received" | "effectOf">;
 
 /** The last entry of an effect refers to it. */
 type Outgoing = [api.Command, Pending | undefined];
@@ -166,10 +166,10 @@ export class Pipeline {
 
   private async run(request: Request, machine: Machine, outlet: Outlet): Promise<void> {
     const { from, entry } = request;
-    const { id, at, key, action, command } = entry;
+    const { id, at, key, received, action, command } = entry;
     const hasKey = key !== undefined;
     // The digest comes first, because the method may change its arguments.
-    const header = { id, at, key, effectOf: hasKey ? digest(command) : "" };
+    const header = { id, at, key, received, effectOf: hasKey ? digest(command) : "" };
     // The entry fetches the key's first outcome. If there is none by then, the call comes again.
     if (hasKey && (machine.hasKey(key) || this.keys.has(key))) {
       this.held.push([toEntry(header, "null"), undefined]);

@@ -122,6 +122,7 @@ async function deliver(caller: Caller, place: Place, draft: Draft): Promise<Outc
     });
     if (place.isOvertaken)
       throw new UnavailableError(`group ${caller.name} did not complete the call in time`);
+    caller.noteReceived(place.id, outcome);
     if (!isTicket(outcome) || outcome === draft.repeats) return outcome;
     const searchMs = Math.min(SEARCH_MS, (place.deadline - Date.now()) / 2);
     // With a new route, a replica that lacks the answer is not avoided in later calls.

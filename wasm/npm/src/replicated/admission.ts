@@ -15,6 +15,7 @@ export interface Proposal {
   at: number;
   value: Parcel;
   key?: string | undefined;
+  received?: Id[] | undefined;
   action?: Action | undefined;
   /** The command is a call from `stub`. */
   call?: true;
@@ -42,7 +43,7 @@ export function checkTime({ at }: Proposal, first: boolean, { machine }: State):
 
 /** Returns the entry for a command, or undefined if it is too early to decide. */
 export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Array | undefined {
-  const { id, at, value, key, after, action, needs = 0 } = proposal;
+  const { id, at, value, key, after, received, action, needs = 0 } = proposal;
   const { code, machine } = state;
   if (!action && Boolean(proposal.call) !== Boolean(code.effects))
     throw proposal.call
@@ -72,12 +73,13 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
     if (state.awaitsSnapshot && !state.unsavable && !state.audit.mustKeepLog) return undefined;
     throw state.logFullError;
   }
+  if (!action) machine.memory.checkRoom(key, Date.now());
   // A refused import must not raise the version, and version 0 has no entry for it.
   if (action && !version) throw new GroupError("refused", ALREADY_USED);
   if (!version) unwrapJson(value, (problem) => code.warn(problem));
   // An action leaves the time alone, so that the timers in a backup run at their own times.
   const time = action ? 0 : Date.now();
-  const header = { id, at, time, version, seed: state.nextSeed(), key, after, action };
+  const header = { id, at, time, version, seed: state.nextSeed(), key, after, received, action };
   const command = version ? value.exact : value.json;
   const entry = writeEntry(header, command);
   const initial = state.rehearse(version, action ? undefined : entry);

@@ -1,7 +1,7 @@
 // The formats of log entries.
 //
-// Format 1 is the JSON of {id, at, seed, initial, command}. A group uses it at version 0, which is until
-// its class declares a version and a command needs that version.
+// Format 1 is the JSON of {id, at, seed, received, initial, command}. A group uses it at version 0,
+// which is until its class declares a version and a command needs that version.
 //
 // Format 2 is the digit 2, the JSON of an Entry without its command, a newline, and the command in
 // the exact encoding.
@@ -43,6 +43,8 @@ export interface Entry {
   key?: string | undefined;
   /** The call that must take effect before this one. Only an entry for the leader has it. */
   after?: Id | undefined;
+  /** Earlier commands whose large outcomes this caller has received. See memory.ts. */
+  received?: Id[] | undefined;
   action?: Action | undefined;
   command?: unknown;
   /**
@@ -67,9 +69,9 @@ export function checkSize(bytes: Uint8Array): Uint8Array {
 }
 
 export function writeEntry(header: Omit<Entry, "command">, command?: string): Uint8Array {
-  const { id, at, version, seed, initial } = header;
+  const { id, at, version, seed, received, initial } = header;
   if (version) return checkSize(toBytes(`2${JSON.stringify(header)}\n${command ?? null}`));
-  const fields = JSON.stringify({ id, at, seed, initial });
+  const fields = JSON.stringify({ id, at, seed, received, initial });
   return checkSize(toBytes(command ? `${fields.slice(0, -1)},"command":${command}}` : fields));
 }
 

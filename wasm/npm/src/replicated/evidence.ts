@@ -5,7 +5,8 @@ import type { Code } from "./code";
 import { type Change, changeSince } from "./form";
 import { Machine } from "./machine";
 import { fitsOutline, outlineOf } from "./outline";
-import { toText, unpack } from "./parts";
+import { unpack } from "./parts";
+import { parseSaved } from "./saved";
 import type { Check, Store } from "./store";
 
 const NO_FAILURES = { slot: 0, count: 0 };
@@ -29,7 +30,7 @@ function failuresDiffer(slot: number, before: number, now: number): string {
 }
 
 function stateIn(snapshot: Uint8Array): unknown {
-  return JSON.parse(toText(snapshot)).state;
+  return parseSaved<{ state?: unknown }>(snapshot)[0].state;
 }
 
 export class Evidence {

@@ -2,19 +2,20 @@
 // only on the log. Each command is executed once, even if it appears in the log several times.
 
 import { reason } from "../error";
-import { type Backup, type KeyUse, readBackup, writeBackup } from "./backup";
+import { type Backup, readBackup, writeBackup } from "./backup";
 import type { Code } from "./code";
 import { decode, revive } from "./codec";
 import { digest } from "./digest";
 import { type Action, type Entry, type Id, newerPackage, REMEMBER_MS } from "./entry";
 import { otherKind, outdated, stateError } from "./errors";
+import { type Done, type Key, Memory } from "./memory";
 import { failure, isFailure, type Outcome, success } from "./outcome";
 import { toBytes, toText } from "./parts";
 import { type Paths, UNMOVED } from "./places";
+import { parseSaved } from "./saved";
 import { Stream, withSeed } from "./seeded";
 import { type Timer, withTimers } from "./timers";
 
-const KEY_MS = 10 * 60_000;
 const MAX_TIMERS_PER_ENTRY = 1000;
 export const ALREADY_USED =
   "the group already has a state; import into a new group, or pass { replace: true } to discard that state";
@@ -45,8 +46,8 @@ interface Saved {
   /** In format 1, says that JSON has changed no value of the state. Package 0.12 omits it. */
   exact?: true | undefined;
   time: number;
-  done: [id: string, [at: number, Outcome]][];
-  keys?: [key: string, KeyUse][];
+  done: Iterable<Done>;
+  keys?: Iterable<Key>;
   ledger?: Ledger;
   effects?: true;
   state?: unknown;
@@ -67,21 +68,13 @@ export function isExact(saved: Uint8Array): boolean {
   return !isFormat1(saved) || toText(saved.subarray(0, start.length)) === start;
 }
 
-function forgetBefore(oldest: number, items: Map<string, [number, ...unknown[]]>): void {
-  for (const [name, [time]] of items) {
-    if (time >= oldest) break;
-    items.delete(name);
-  }
-}
-
 export class Machine {
   /** The highest time in the log so far. */
   time = 0;
   ledger = new Ledger();
   /** The size of the user's state when it was last saved or restored. */
   savedSize = 0;
-  private done = new Map<string, [at: number, Outcome]>();
-  private keys = new Map<string, KeyUse>();
+  memory = new Memory();
   /** The random bytes of the entry that is being applied. */
   private stream: Stream | undefined;
 
@@ -111,28 +104,29 @@ export class Machine {
   }
 
   hasKey(key: string): boolean {
-    return this.keys.has(key);
+    return this.memory.commandOf(key) !== undefined;
   }
 
   /** Returns the outcome of a command that has been executed. */
   outcomeOf(id: Id): Outcome | undefined {
-    return this.done.get(String(id))?.[1];
+    return this.memory.outcomeOf(id);
   }
 
   /** Executes an entry. If the class is too old for it, this throws and changes nothing. */
   apply(entry: Entry): void {
-    const { id, at, time, version, seed, action } = entry;
+    const { id, at, time, version, seed, action, received = [] } = entry;
     if (version > this.code.version) throw outdated(version, this.code.version);
     // This entry was overtaken by a rise. Newer code will propose its command again.
     if (version < this.version) return;
     this.stream = seed ? new Stream(seed) : undefined;
     this.advance(time);
     this.ledger.version = version;
+    for (const earlier of received) this.memory.confirm(earlier);
     // Skip duplicates, and also expired commands, which may have been executed and then forgotten.
     // The caller of an expired command has already given up.
     if (action?.kind === "tick" || at < this.time - REMEMBER_MS || this.outcomeOf(id)) return;
-    const outcome = action ? success(this.act(action)) : this.executeOnce(entry);
-    if (outcome) this.done.set(String(id), [at, outcome]);
+    if (action) this.memory.add(id, at, success(this.act(action)));
+    else this.executeOnce(entry);
   }
 
   /** Moves the time forward, and executes the timers that are due on the way. */
@@ -145,26 +139,33 @@ export class Machine {
       if (isFailure(outcome)) this.code.warn(`a scheduled command failed: ${outcome}`);
     }
     this.time = end;
-    forgetBefore(end - REMEMBER_MS, this.done);
-    forgetBefore(end - KEY_MS, this.keys);
+    this.memory.expire(end);
   }
 
-  private executeOnce({ key, command, initial, effectOf }: Entry): Outcome | undefined {
+  private executeOnce({ id, at, key, command, initial, effectOf }: Entry): void {
+    const { memory } = this;
     if ((effectOf !== undefined) !== Boolean(this.code.effects)) {
       // The first command decides the kind of a group. A later stray one must not halt it for good.
-      if (this.ledger.used) return undefined;
+      if (this.ledger.used) return;
       throw otherKind("the group's log", !this.code.effects);
     }
     if (initial && !this.ledger.used) this.code.setInitialState(initial, this.version);
     if (this.ledger.backup) Object.assign(this.ledger, { backup: undefined, pieces: {} });
-    const run = () => (this.code.effects ? this.commit(command) : this.execute(command));
-    if (key === undefined) return run();
-    const given = effectOf ?? digest(command);
-    const [, first, earlier] = this.keys.get(key) ?? [];
-    if (earlier) return first === given ? earlier : failure(keyReused(key));
-    const outcome = run();
-    if (outcome) this.keys.set(key, [this.time, given, outcome]);
-    return outcome;
+
+    const given = key === undefined ? "" : (effectOf ?? digest(command));
+    if (key !== undefined && this.hasKey(key)) {
+      if (memory.commandOf(key) === given) memory.repeat(id, at, key);
+      else memory.add(id, at, failure(keyReused(key)));
+      return;
+    }
+    const outcome = this.code.effects ? this.commit(command) : this.execute(command);
+    if (!outcome) return;
+    memory.add(
+      id,
+      at,
+      outcome,
+      key === undefined ? undefined : { key, time: this.time, command: given },
+    );
   }
 
   private commit(effect: unknown): Outcome | undefined {
@@ -240,7 +241,7 @@ export class Machine {
     this.code.restore(version ? revive(state) : state, version);
     Object.assign(this.ledger, { used: true, timers, pieces: {} });
     this.time = Math.max(this.time, time);
-    this.keys = new Map(keys);
+    this.memory.restoreKeys(keys);
   }
 
   capture(version: number, rising = version > this.version): string | undefined {
@@ -248,7 +249,7 @@ export class Machine {
   }
 
   export(locations: string[]): string {
-    const { time, keys, ledger, savesAs: version } = this;
+    const { time, memory, ledger, savesAs: version } = this;
     const text = this.capture(version);
     const state = text && JSON.parse(text);
     return writeBackup({
@@ -256,7 +257,7 @@ export class Machine {
       version,
       time,
       timers: ledger.timers,
-      keys: [...keys],
+      keys: memory.saveKeys(),
       locations,
       state,
     });
@@ -274,9 +275,14 @@ export class Machine {
   save(): Uint8Array {
     const version = this.savesAs;
     const state = this.capture(version);
-    const common = { ...this.kind, time: this.time, done: [...this.done] };
+    const common = { ...this.kind, time: this.time, done: this.memory.saveIds() };
     const saved: Saved = version
-      ? { version: 2, ...common, keys: [...this.keys], ledger: { ...this.ledger, version } }
+      ? {
+          version: 2,
+          ...common,
+          keys: this.memory.saveKeys(),
+          ledger: { ...this.ledger, version },
+        }
       : { version: 1, exact: !this.code.jsonWarning || undefined, ...common };
     const head = JSON.stringify(saved);
     this.savedSize = state?.length ?? 0;
@@ -286,22 +292,23 @@ export class Machine {
   /** Restores a snapshot into a guest, and shows any difference in the state that it saves. */
   changeAfterRestore(bytes: Uint8Array): string | undefined {
     this.restore(bytes);
-    const { state }: Saved = JSON.parse(toText(bytes));
+    const [{ state }] = parseSaved<Saved>(bytes);
     return this.code.guest!.describeChange(revive(state), this.code.save(this.version));
   }
 
   restore(bytes: Uint8Array): void {
-    const text = toText(bytes);
-    const saved: Saved = JSON.parse(text);
+    const [saved, stateSize] = parseSaved<Saved>(bytes);
     if (saved.version > 2) throw newerPackage("snapshot");
     if (saved.effects !== this.kind.effects) throw otherKind("the group's state", saved.effects);
     const { time, done, keys, state, ledger = { ...new Ledger(), used: time > 0 } } = saved;
     if (ledger.version > this.code.version) throw outdated(ledger.version, this.code.version);
     this.code.restore(ledger.version ? revive(state) : state, ledger.version);
-    this.savedSize = text.length - text.indexOf(',"state":');
+    this.savedSize = stateSize;
     this.time = time;
     this.ledger = ledger;
-    this.done = new Map(done);
-    this.keys = new Map(keys);
+    this.memory = new Memory();
+    // The keys go first, because their outcomes are mostly the older ones.
+    this.memory.restoreKeys(keys ?? []);
+    this.memory.restoreIds(done);
   }
 }

@@ -31,11 +31,19 @@ export class Requests {
    */
   private reads = new Map<string, number>();
 
+  /** The outcome of each waiting command, once it has one. Copies of a command share it. */
+  private commands = new Map<string, { outcome?: Outcome | undefined }>();
+
   constructor(
     private state: State,
     private peers: Peers,
     private onRequest: () => void,
-  ) {}
+  ) {
+    state.onOutcome = (id, outcome) => {
+      const command = this.commands.get(String(id));
+      if (command) command.outcome ??= outcome;
+    };
+  }
 
   get size(): number {
     return this.waiting.size;
@@ -44,20 +52,27 @@ export class Requests {
   /** Calls `onSend` whenever the command goes to the leader. */
   async propose(proposal: Proposal, onSend: () => void): Promise<Outcome> {
     const [{ id }, { code, machine }] = [proposal, this.state];
-    let outcome: Outcome | undefined;
+    const name = String(id);
+    const command = this.commands.get(name) ?? {};
+    this.commands.set(name, command);
     const done = () => {
-      outcome = machine.outcomeOf(id);
-      return outcome !== undefined;
+      command.outcome ??= machine.outcomeOf(id);
+      return command.outcome !== undefined;
     };
-    // A rise is tested on this replica's state, which proves nothing if that is outdated.
-    const mayRise = code.version > machine.version && !done();
-    if (mayRise && versionNeeded(proposal, this.state) > machine.version) await this.catchUp(0);
-    await this.until(done, () => {
-      const entry = admit(proposal, this.state, this.peers);
-      if (entry) onSend();
-      return entry && [{ kind: "forward", id }, entry];
-    });
-    return outcome!;
+
+    try {
+      // A rise is tested on this replica's state, which proves nothing if that is outdated.
+      const mayRise = code.version > machine.version && !done();
+      if (mayRise && versionNeeded(proposal, this.state) > machine.version) await this.catchUp(0);
+      await this.until(done, () => {
+        const entry = admit(proposal, this.state, this.peers);
+        if (entry) onSend();
+        return entry && [{ kind: "forward", id }, entry];
+      });
+    } finally {
+      this.commands.delete(name);
+    }
+    return command.outcome!;
   }
 
   /** Waits until the state has every acknowledged command, and the timers up to `time` have run. */
@@ -117,6 +132,8 @@ export class Requests {
   }
 
   abandon(): void {
+    // The state outlasts sleep, and must not keep this replica in memory.
+    this.state.onOutcome = undefined;
     for (const request of this.waiting) this.end(request, new Retry("the replica has stopped"));
   }
 

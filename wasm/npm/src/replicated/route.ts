@@ -1,5 +1,6 @@
 // What a calling isolate remembers about a group. Any of it may be outdated.
 
+import type { Id } from "./entry";
 import { NODES, Places } from "./places";
 
 const MAX_ROUTES = 1000;
@@ -12,6 +13,8 @@ export class Route {
   preferred = 0;
   /** How far the group's clock is ahead of this isolate's. */
   clockOffset = 0;
+  /** The commands whose large outcomes have arrived, until another command tells the group so. */
+  received: Id[] = [];
   private avoidUntil = NODES.map(() => 0);
 
   /** Returns the replicas in the order in which to ask them. */

@@ -11,9 +11,10 @@
 import { Audit } from "./audit";
 import type { Code } from "./code";
 import { Unstorable } from "./codec";
-import { type Entry, readEntry } from "./entry";
+import { type Entry, type Id, readEntry } from "./entry";
 import { GroupError, SensitiveError, stateError } from "./errors";
 import { isExact, isFormat1, Machine } from "./machine";
+import type { Outcome } from "./outcome";
 import { unpack } from "./parts";
 import { NODES } from "./places";
 import { salvage } from "./seed";
@@ -59,6 +60,8 @@ export class State {
   private omission: string | undefined;
   /** Whether new entries get a seed. This stays true, or an outage would bring back the real clock. */
   usesSeeds: boolean;
+  /** Gets each outcome at once, because later entries of the same batch may displace it. */
+  onOutcome: ((id: Id, outcome: Outcome) => void) | undefined;
   /** The latest check, and the size of the commands after it. */
   checked = { slot: 0, version: 0 };
   private uncheckedBytes = 0;
@@ -148,7 +151,8 @@ export class State {
     this.attempt(() => this.machine.restore(saved!));
     if (!this.halted && !this.machine.version) this.code.noteRestoredJson(this.machine.savedSize);
     this.checked = { slot: 0, version: this.machine.version };
-    this.snapshotBytes = saved!.length;
+    // A snapshot of package 0.13 may be far above the budget, and the next must not wait for as much log.
+    this.snapshotBytes = saved!.length - (this.halted ? 0 : this.machine.memory.givenUp);
     const later = records.map((bytes) => ({ ...slotsOf(bytes)[0]!, bytes: bytes.slice() }));
     const base = later[0]?.slot ?? slot;
     this.audit.receipts.restartAt(base);
@@ -339,9 +343,11 @@ export class State {
     if (seed || code.guest || code.effects) apply();
     else watchingClock(() => audit.evidence.noteUnrepeatable(slot), apply);
 
+    const outcome = machine.outcomeOf(id);
+    if (outcome) this.onOutcome?.(id, outcome);
     // An effect has its outcome in the log, where no replay can change it.
-    const outcome = isNew && !code.effects && machine.outcomeOf(id);
-    if (outcome) audit.receipts.add(slot, outcome, code.guest !== undefined);
+    if (outcome && isNew && !code.effects)
+      audit.receipts.add(slot, outcome, code.guest !== undefined);
     this.uncheckedBytes += sizeOf([bytes]);
     this.changed = true;
   }

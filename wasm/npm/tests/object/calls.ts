@@ -54,6 +54,15 @@ scenario("a key also keeps an error, and a large result of a read", STORE, async
   }
 });
 
+scenario("a key whose result is gone keeps its method from running", STORE, async (_, p) => {
+  await client(p).fill("big", 1, "x", 1_500_000);
+  const read = (key: string) => client(p, { key }).get("big0");
+  for (const key of "abcd") await read(key);
+  seen.runs = 0;
+  await assert.rejects(read("a"), { name: "ResultGoneError" });
+  assert.deepEqual([await read("d"), seen.runs], ["x".repeat(1_500_000), 0]);
+});
+
 scenario("a deposed leader answers nothing, and forgets its fields", STORE, async (rig, p) => {
   await client(p).add();
   await client(p).hold("A1");

@@ -127,6 +127,11 @@ export class Rig {
     return NODES.map((node) => this.fact(node, "snapshot")?.slot ?? 0);
   }
 
+  snapshotBytes(node: number): number {
+    const rows = this.object(node).database.exec("SELECT bytes FROM synod_snapshot");
+    return rows.reduce((sum, row) => sum + (row.bytes as ArrayBuffer).byteLength, 0);
+  }
+
   /** Makes the log long enough for a snapshot without changing the list, and waits for it. */
   async fillLog(commands = 2): Promise<void> {
     for (let i = 0; i < commands; i++)
@@ -195,4 +200,28 @@ export async function duration(work: Promise<unknown>): Promise<number> {
   const start = Date.now();
   await work;
   return Date.now() - start;
+}
+
+/** Returns a class that counts its commands, each of which is the length of its result. */
+export function verboseOn(Base: typeof Replicated) {
+  return class Verbose extends Base<number> {
+    static version = 1;
+    count = 0;
+
+    apply(length: number): string {
+      return String(++this.count).padEnd(length, ']"x');
+    }
+
+    override query(): number {
+      return this.count;
+    }
+
+    save(): number {
+      return this.count;
+    }
+
+    restore(count: number): void {
+      this.count = count;
+    }
+  };
 }

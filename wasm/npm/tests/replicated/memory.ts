@@ -1,0 +1,92 @@
+// Tests the budget for the outcomes that a group remembers.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Replicated } from "@synodlab/synod";
+import { type Key, Memory } from "../../src/replicated/memory";
+import { toBytes } from "../../src/replicated/parts";
+import { parseSaved } from "../../src/replicated/saved";
+import { NODES, QUIET_MS, scenario, verboseOn } from "./fixtures";
+
+const Verbose = verboseOn(Replicated);
+const MB = 1 << 20;
+
+scenario("the largest results are given up, but not their keys", Verbose, async (rig, p) => {
+  const call = (length: number, key: string) => rig.group.propose<string>(length, { key });
+  const kept = [await call(500, "small"), await call(20_000, "medium")];
+  for (let i = 0; i < 12; i++) await call(MB / 2, `large ${i}`);
+  await p.sleep(QUIET_MS);
+  for (const node of NODES) assert.ok(rig.snapshotBytes(node) < 7 * MB);
+
+  await assert.rejects(call(MB / 2, "large 0"), { name: "ResultGoneError" });
+  await assert.rejects(call(1, "large 0"), /was used for another command/);
+  assert.deepEqual([await call(500, "small"), await call(20_000, "medium")], kept);
+  assert.deepEqual([await rig.group.read(), await rig.problems()], [14, ""]);
+});
+
+scenario("each call of a burst above the budget gets its result", Verbose, async (rig, p) => {
+  await rig.group.propose(1);
+  p.network.latencyMs = () => 10;
+  const calls = Array.from({ length: 16 }, () => rig.group.propose<string>(MB));
+  for (const result of await Promise.all(calls)) assert.equal(result.length, MB);
+});
+
+scenario("a result on its way outlasts those that have arrived", Verbose, async (rig) => {
+  let flood: Promise<void> | undefined;
+  const others = async () => {
+    for (let i = 0; i < 14; i++) await rig.group.propose(0.9 * MB);
+  };
+  const unlucky = rig.through(async (send) => {
+    if (flood !== undefined) return flood.then(send);
+    await send();
+    flood = others();
+    throw new Error("the response is lost");
+  });
+  await rig.group.propose(1);
+  assert.match(await unlucky.propose<string>(MB), /^2/);
+});
+
+void test("new keys wait while the small results fill their budget", () => {
+  const memory = new Memory();
+  const outcome = "x".repeat(1000);
+  memory.restoreKeys(Array.from({ length: 16_000 }, (_, i): Key => [`${i}`, [0, "", outcome]]));
+  assert.throws(() => memory.checkRoom("new", 1000), /too many keys/);
+  for (const key of [undefined, "0"]) memory.checkRoom(key, 1000);
+  memory.checkRoom("new", 11 * 60_000);
+});
+
+void test("an hour of keyed calls with large results stays within the budget", () => {
+  const memory = new Memory();
+  const outcome = "x".repeat(200_000);
+  for (let time = 0; time < 3_600_000; time += 100) {
+    memory.expire(time);
+    memory.add([time, 0], time, outcome, { key: `${time}`, time, command: "" });
+  }
+  const outcomes = [...memory.saveIds(), ...memory.saveKeys()].map(
+    ([, mark]) => `${mark.at(-1)}`,
+  );
+  assert.ok(outcomes.reduce((sum, { length }) => sum + length, 0) < 13 * MB);
+
+  memory.expire(2 * 3_600_000);
+  assert.deepEqual([memory.saveIds(), memory.saveKeys()], [[], []]);
+});
+
+void test("a snapshot marks a repeated call whose key is about to expire", () => {
+  const memory = new Memory();
+  const outcome = "x".repeat(2000);
+  memory.add([1, 0], 0, outcome, { key: "k", time: 0, command: "" });
+  assert.deepEqual(memory.saveIds(), []);
+  memory.expire(590_000);
+  memory.repeat([2, 0], 590_000, "k");
+  assert.deepEqual(memory.saveIds(), [["2,0", [590_000, outcome]]]);
+});
+
+void test("a snapshot's lists are read in pieces, whatever their strings contain", () => {
+  const texts = ["\\", '"]],', "é😀[", "x".repeat(300_000), ""];
+  const done = [...texts, ...texts].map((text, i) => [text, [i, text]]);
+  for (const keys of [[], done]) {
+    const whole = { version: 2, time: 1, done, keys, state: { done: [], keys: [1] } };
+    const [saved] = parseSaved<typeof whole>(toBytes(JSON.stringify(whole)));
+    assert.deepEqual({ ...saved, done: [...saved.done], keys: [...saved.keys] }, whole);
+  }
+});
