@@ -163,6 +163,12 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
    * needs all three objects, and calls wait meanwhile.
    */
   import(backup: string, options?: { replace?: boolean }): Promise<void>;
+  /**
+   * Copies the keys and the alarm of the plain object with the group's name into a group that has
+   * executed no call. Use it after you have wrapped a deployed class in `replicate`. The plain object
+   * keeps its data.
+   */
+  importPlainObject(): Promise<void>;
   /** Deletes the storage of all the group's objects. A later call creates an empty group. */
   destroy(): Promise<void>;
   /**

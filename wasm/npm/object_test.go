@@ -107,6 +107,44 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	require.Equal(t, "changed,changed,changed,live,1012", invoke("/follow", ""))
 }
 
+func TestWrappedClassFindsThePlainObjectsDataInWorkerd(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	const worker = `import { DurableObject } from "cloudflare:workers";
+		import { group, replicate, stub } from "` + packageName + `/replicated";
+		class Seats extends DurableObject {
+			keys() { this.ctx.storage.kv.put("A1", "alice"); }
+			rows() { this.ctx.storage.sql.exec("CREATE TABLE t AS SELECT 1"); }
+			empty() { this.ctx.storage.sql.exec("CREATE TABLE t (n)"); }
+			owner() { return this.ctx.storage.kv.get("A1") ?? "nobody"; }
+		}
+		export class Locks extends %s {}
+		const routes = {
+			fill: (objects, name) => objects.getByName(name)[name](),
+			owner: (objects, name) => stub(objects, name, { timeoutMs: 30_000 }).owner(),
+			import: (objects, name) => group(objects, name).importPlainObject(),
+		};
+		export default { async fetch({ url }, { SEATS }) {
+			const [, route, name] = new URL(url).pathname.split("/");
+			const result = Promise.resolve(routes[route](SEATS, name));
+			return Response.json(await result.then(String, String));
+		} };`
+	write(t, dir, "plain.js", fmt.Sprintf(worker, "Seats"))
+	write(t, dir, "wrapped.js", fmt.Sprintf(worker, "replicate(Seats)"))
+	d := newDurableHost(t, filepath.Join(dir, "plain.js"), "SEATS")
+	for _, name := range []string{"keys", "rows", "empty"} {
+		require.Equal(t, "undefined", mustCall[string](d, "/fill/"+name))
+	}
+	d.kill()
+	d.deploy(filepath.Join(dir, "wrapped.js"))
+
+	require.Equal(t, "nobody", mustCall[string](d, "/owner/empty"))
+	require.Contains(t, mustCall[string](d, "/owner/rows"), "SQL tables")
+	require.Contains(t, mustCall[string](d, "/owner/keys"), "importPlainObject()")
+	require.Equal(t, "undefined", mustCall[string](d, "/import/keys"))
+	require.Equal(t, "alice", mustCall[string](d, "/owner/keys"))
+}
+
 func TestMistakesInTheSetupOfAClassNameTheirRemedy(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)

@@ -49,7 +49,11 @@ async function call(
     // A command with a reused key reaches the log, but is never executed.
     const isKeyReused = key !== undefined && reason(error) === keyReused(key).message;
     const refused = !client || isKeyReused || wasRefused(error);
-    return { error: explainVersions(reason(error)), refused, gone: Object(error).name === RESULT_GONE };
+    return {
+      error: explainVersions(reason(error)),
+      refused,
+      gone: Object(error).name === RESULT_GONE,
+    };
   }
 }
 

@@ -25,11 +25,12 @@ export const toBackup: typeof api.toBackup = (entries, options = {}) => {
     if (!Array.isArray(entry) || typeof entry[0] !== "string")
       throw new TypeError("each entry must be a [key, value] pair, whose key is a string");
     table.write(toKey(entry[0]), encodeValue(entry[1], "stored value"));
+    // A plain object can hold far more than fits in memory.
+    if (table.bytes > MAX_STATE_BYTES)
+      throw new RangeError(
+        `the entries have more than the ${MAX_STATE_BYTES} bytes that are allowed`,
+      );
   }
-  if (table.bytes > MAX_STATE_BYTES)
-    throw new RangeError(
-      `the entries have ${table.bytes} bytes, but at most ${MAX_STATE_BYTES} are allowed`,
-    );
   // Any head but an empty group's will do. A fixed one lets a caller repeat an interrupted import.
   table.head = 1;
   table.changes = 1;

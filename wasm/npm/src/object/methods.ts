@@ -6,7 +6,16 @@ export type Class = new (ctx: object, env: object) => object;
 
 /** The runtime would never call these on the wrapped class. */
 const HANDLERS = ["connect", "webSocketMessage", "webSocketClose", "webSocketError"];
-const OPERATIONS = ["status", "trace", "export", "import", "move", "recover", "destroy"];
+const OPERATIONS = [
+  "status",
+  "trace",
+  "export",
+  "import",
+  "importPlainObject",
+  "move",
+  "recover",
+  "destroy",
+];
 
 export function isCallable(methods: Set<string>, method: string): boolean {
   return method !== "alarm" && methods.has(method);

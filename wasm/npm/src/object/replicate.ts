@@ -19,6 +19,7 @@ import { LateUses } from "./late";
 import { type HibernatingState, hangUp, Listeners } from "./listeners";
 import { type Class, methodsOf, refuseOverrides } from "./methods";
 import { Pipeline } from "./pipeline";
+import { answerAsPlainObject, FirstCall, isForPlainObject } from "./plain";
 import type { Program } from "./runner";
 import { Table } from "./table";
 
@@ -26,6 +27,7 @@ class Machine implements Effects {
   readonly table = new Table();
   private listeners: Listeners;
   private pipeline: Pipeline | undefined;
+  private firstCall = new FirstCall();
 
   constructor(
     private user: Pick<Program, "Class" | "methods">,
@@ -45,6 +47,10 @@ class Machine implements Effects {
 
   commit(command: unknown): Outcome | undefined {
     return this.table.commit(command as Effect);
+  }
+
+  admitFirstCall(member: Member, { address }: Home): Promise<void> {
+    return this.firstCall.admit(member, address);
   }
 
   start(member: Member, { address, store }: Home, outlet: Outlet): Executor {
@@ -68,6 +74,10 @@ class Machine implements Effects {
     this.pipeline?.clear();
   }
 
+  answerAsPlainObject(request: Request): Promise<Response> {
+    return answerAsPlainObject(request, this.ctx);
+  }
+
   dismissListeners(): void {
     this.listeners.dismiss();
   }
@@ -88,6 +98,12 @@ export const replicate = ((Class: Class) => {
       super(ctx, env);
       const Plain = refuseOverrides(Class, new.target.prototype, Wrapper.prototype);
       this[EFFECTS] = new Machine({ Class: Plain, methods }, ctx, env);
+    }
+
+    override fetch(request: Request): Promise<Response> {
+      return isForPlainObject(request)
+        ? this[EFFECTS].answerAsPlainObject(request)
+        : super.fetch(request);
     }
 
     apply(): never {

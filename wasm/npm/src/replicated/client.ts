@@ -115,6 +115,9 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
       if (options.replace) await replaceWithBackup(caller(hints).withNewRoute(), text);
       else await importBackup(caller(hints), backup);
     },
+    async importPlainObject() {
+      await importBackup(caller(), readBackup(await caller().exportPlainObject()));
+    },
     async destroy() {
       await destroy(caller().withNewRoute());
       caller().route.places.paths = UNMOVED;

@@ -18,6 +18,8 @@ export interface Effects {
   checkSetup(): void;
   /** Applies an entry's command. Without an outcome, the call is not spent, and may run again. */
   commit(command: unknown): Outcome | undefined;
+  /** Throws unless a call may be the first one of the group. */
+  admitFirstCall(member: Member, home: Home): Promise<void>;
   start(member: Member, home: Home, outlet: Outlet): Executor;
   /** Closes the listeners' connections, because this object may miss the next change. */
   dismissListeners(): void;

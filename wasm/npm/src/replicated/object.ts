@@ -83,7 +83,10 @@ export abstract class Replicated extends DurableObject implements Methods {
   async alarm(): Promise<void> {
     const { ctx, open, site } = this[DRIVER];
     if (site?.erased) return;
-    const alarm = (site?.store ?? new Store(ctx.storage.sql)).get("alarm");
+    const store = site?.store ?? new Store(ctx.storage.sql);
+    const alarm = store.get("alarm");
     if (alarm) await open(new URLSearchParams(alarm.query)).onAlarm();
+    // The driver has never set an alarm here, so this is a plain object from before the deploy.
+    else if (alarm === undefined) store.set("missedAlarm", Date.now());
   }
 }

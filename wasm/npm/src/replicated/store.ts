@@ -67,6 +67,8 @@ interface Facts {
   disputes: Record<number, Dispute>;
   /** The time of the alarm, and the query from which the object then learns its address. */
   alarm: { time: number; query: string } | null;
+  /** When an alarm came due that the class had set before it was wrapped. See ../object/plain.ts. */
+  missedAlarm: number;
   trace: TraceEvent[];
   /** A mistake of a class from `replicate`, and the Worker version that made it. */
   lateUse: { build: string; problem: string };

@@ -16,6 +16,8 @@ const CREATE = /^CREATE TABLE IF NOT EXISTS (\w+) \((.+)\)(?: WITHOUT ROWID)?$/;
 const INSERT = /^(INSERT|REPLACE) INTO (\w+) VALUES \([?, ]+\)$/;
 const UPDATE = /^UPDATE (\w+) SET \w+ = \?, \w+ = \? WHERE \w+ = \?$/;
 const DELETE = /^DELETE FROM (\w+)(?: WHERE (\w+) ([<=>]=?) \?)?$/;
+const LIST_TABLES = "SELECT name FROM sqlite_master WHERE type = ?";
+const ANY_ROW = /^SELECT 1 FROM "(\w+)" LIMIT 1$/;
 const SELECT = /^SELECT ([\w, ]+) FROM (\w+)(?: WHERE (\w+) ([<=>]=?) \?)?(?: ORDER BY (\w+))?$/;
 
 export class Database {
@@ -36,6 +38,9 @@ export class Database {
   }
 
   #execute(statement: string, values: Value[]): Row[] {
+    if (statement === LIST_TABLES) return Array.from(this.#tables.keys(), (name) => ({ name }));
+    const [, probed] = ANY_ROW.exec(statement) ?? [];
+    if (probed) return this.#table(probed).rows.size ? [{ 1: 1 }] : [];
     const select = SELECT.exec(statement);
     if (select) return this.#select(select, values[0]);
     const kinds = [CREATE, INSERT, UPDATE, DELETE];

@@ -47,6 +47,8 @@ export class SimulatedObject implements Host {
   code: Code;
   /** The durable part of the storage. */
   database = new Database();
+  /** The keys that a plain class has stored before it was wrapped. The driver only lists them. */
+  readonly keys = new Map<string, unknown>();
   /** The durable alarm's time, in milliseconds since 1970. */
   alarm: number | undefined;
   instance: Instance | undefined;
@@ -223,6 +225,8 @@ export class Instance extends Actor {
       ...object.hibernation.methods(),
       storage: {
         sql: { exec: (query: string, ...values: unknown[]) => this.#exec(query, values) },
+        kv: { list: () => object.keys.entries() },
+        getAlarm: async () => object.alarm ?? null,
         setAlarm: async (time: number) => this.#write(() => object.setAlarm(time)),
         deleteAlarm: async () => this.#write(() => object.setAlarm(undefined)),
         deleteAll: async () => {
