@@ -58,11 +58,10 @@ export function listWork(): [prototype: object, name: string | symbol][] {
 /** Wraps a method from `listWork`, so that its promises, or its iterator's, go through `watch`. */
 export function watched(real: Method, watch: (work: Promise<unknown>) => unknown): Method {
   return function (...args) {
-    const result = real.apply(this, args);
-    if (result instanceof Promise) return watch(result);
-    const iterator = result as { next: Method };
-    iterator.next = watched(iterator.next, watch);
-    return iterator;
+    const result = real.apply(this, args) as Promise<unknown> | { next: Method };
+    if ("then" in result) return watch(result);
+    result.next = watched(result.next, watch);
+    return result;
   };
 }
 

@@ -27,7 +27,7 @@ function deleteAllDeletesAlarm(): boolean {
 }
 
 /** Returns the methods that the storage and a transaction share. Each begins with `check`. */
-function createOperations(draft: Draft, kv: Kv, hasAlarm: boolean, check: () => void) {
+function createOperations(draft: Draft, kv: Kv, hasAlarm: boolean, check: () => void): object {
   /** The options only tune the cache and the gates, which have no counterpart here. */
   function begin(options: unknown): void {
     checkRunning(draft);

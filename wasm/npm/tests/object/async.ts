@@ -22,7 +22,7 @@ const gzip = () =>
 /** Node does most of these in other threads, so they end long after the method has returned. */
 const WORK: Record<string, () => Promise<unknown>> = {
   async "a thousand awaits"() {
-    for (let i = 0; i < 1000; i++) await null;
+    for (let i = 0; i < 1000; i++) await Promise.resolve();
   },
   hashing: () => crypto.subtle.digest("SHA-256", new Uint8Array(1 << 20)),
   "reading a body": () => new Response(gzip()).arrayBuffer(),
@@ -62,7 +62,7 @@ scenario("calls that wait do not overlap, also across a failover", SCRIPTED, asy
   const calls = Array.from({ length: 8 }, () => client<Scripted>(p, { timeoutMs: 30_000 }).run());
   await p.sleep(1000);
   separate(p, leader);
-  assert.deepEqual((await Promise.all(calls)).sort(), [2, 3, 4, 5, 6, 7, 8, 9]);
+  assert.deepEqual(new Set(await Promise.all(calls)), new Set([2, 3, 4, 5, 6, 7, 8, 9]));
 });
 
 scenario("waitUntil makes a call wait for work that Synod cannot see", SCRIPTED, async (_, p) => {

@@ -45,6 +45,10 @@ class Sweeper extends Store {
     super(...args);
     this.wakeIn(60_000);
   }
+
+  hang(): Promise<void> {
+    return new Promise(() => {});
+  }
 }
 const SWEEPER = replicate(Sweeper);
 
@@ -54,15 +58,13 @@ scenario("a constructor's alarm follows the one that wakes it", SWEEPER, async (
   assert.equal(await client(p).total(), 2);
 });
 
-scenario("a call's constructor keeps an alarm that is due", SWEEPER, async (rig, p) => {
-  await client(p).wakeIn(30_000);
-  // The objects' own alarms are late, so the call comes first.
-  await p.sleep(20_000);
-  for (const node of NODES) rig.object(node).setAlarm(undefined);
-  await p.sleep(20_000);
-  await client(p).get("total");
+scenario("a call's constructor keeps an alarm that is due", SWEEPER, async (_, p) => {
+  const sweeper = client<Sweeper>(p);
+  await sweeper.wakeIn(500);
+  // The first call is undone after the alarm's time, so the second one starts a new instance.
+  await Promise.all([assert.rejects(sweeper.hang()), sweeper.get("total")]);
   await p.sleep(5000);
-  assert.equal(await client(p).total(), 1);
+  assert.equal(await sweeper.total(), 1);
 });
 
 class Bank extends Store {
