@@ -43,6 +43,19 @@ func TestParserContinuesAfterAnError(t *testing.T) {
 	require.Contains(t, lines[2], "6:6: the quoted text is not closed")
 }
 
+func TestMisspelledSetupLineCausesNoFurtherErrors(t *testing.T) {
+	const text = "protocol paxos\nproposers P1\nacceptors A1 A2\nP1 proposes red\ncrash A1 A2\n"
+	for _, keyword := range []string{"protocol", "proposers", "acceptors"} {
+		_, err := Parse("", strings.Replace(text, keyword, keyword[1:], 1), nil)
+		require.Len(t, err, 1, keyword)
+		require.Equal(t, keyword, err.(Errors)[0].Suggest)
+	}
+}
+
+func TestPastedLessonIsReferredToTheLessonEditor(t *testing.T) {
+	require.Contains(t, firstError(t, "## A page\n\n```run\nprotocol paxos\n```\n"), "`#write`")
+}
+
 func TestNodeNamesAreValidatedPerCase(t *testing.T) {
 	text := "protocol paxos\nP1 proposes red\ncase a\nproposers P1\ncase b\nproposers P2\n"
 	require.Equal(t, "2:1: unknown node `P1`; expected `P2`; did you mean `P2`?",

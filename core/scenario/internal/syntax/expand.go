@@ -252,6 +252,10 @@ func (b *scenarioBuilder) parseStatement(l *Line) (Statement, []nameRef) {
 	s := p.parseStatement(l)
 	if p.err != nil {
 		b.addError(p.err)
+		// A misspelled setup line would otherwise cause an error wherever its nodes are used.
+		if p.err.Pos.Col == l.Words[0].Col && slices.Contains(headerKeywords, p.err.Suggest) {
+			b.headerInvalid = true
+		}
 		return nil, nil
 	}
 	// Cache the result only during Parse. Afterwards, several goroutines may expand the file at

@@ -139,6 +139,12 @@ func pastedTextError(lines []string) *Error {
 				Problem: "the text looks quoted, because this line begins with `>`",
 				Wanted:  "only the scenario, without the quoting",
 			}
+		case strings.HasPrefix(line, "```run"):
+			return &Error{
+				Pos:     Pos{i + 1, 1},
+				Problem: "the text looks like a lesson, because this line begins a `run` block",
+				Wanted:  "a scenario; a lesson belongs in the playground's lesson editor, at `#write`",
+			}
 		case strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~"):
 			return &Error{
 				Pos:     Pos{i + 1, 1},
