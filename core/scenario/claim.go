@@ -58,10 +58,13 @@ func (r *Run) describeChosenValues() string {
 	if r.Protocol.Judged == nil {
 		return "no node executed it"
 	}
-	if text := r.chosenValues(); text != "" {
-		return "chosen: " + text
+	switch len(r.Judge.Chosen()) {
+	case 0:
+		return "nothing is chosen"
+	case 1:
+		return r.chosenValues() + " is chosen"
 	}
-	return "nothing is chosen"
+	return "the chosen values are " + r.chosenValues()
 }
 
 // evalHappensBefore evaluates `CONDITION before CONDITION`.
@@ -227,9 +230,13 @@ func (r *Run) evalLeadersClaim(c *syntax.LeadersAre) (met bool, detail string) {
 			names = append(names, name)
 		}
 	}
-	detail = "leaders: " + strings.Join(names, " ")
-	if len(names) == 0 {
+	switch len(names) {
+	case 0:
 		detail = "there is no leader"
+	case 1:
+		detail = "the leader is " + names[0]
+	default:
+		detail = "the leaders are " + strings.Join(names, " ")
 	}
 	return lead == check.SetOf(r.nodesByName(c.Nodes)...), detail
 }

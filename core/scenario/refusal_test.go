@@ -137,9 +137,9 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 		require.Contains(t, v.Cases[0].Expectations[0].Detail, wants, claim)
 	}
 	v := verdictOf(t, paxosHeader+"P1 proposes red\nexpect chosen blue")
-	require.Equal(t, "chosen: red", v.Cases[0].Expectations[0].Detail)
+	require.Equal(t, "red is chosen", v.Cases[0].Expectations[0].Detail)
 	v = verdictOf(t, paxosHeader+"P1 proposes red\nexpect nothing chosen")
-	require.Equal(t, "chosen: red", v.Cases[0].Expectations[0].Detail)
+	require.Equal(t, "red is chosen", v.Cases[0].Expectations[0].Detail)
 	v = verdictOf(t, paxosHeader+"P1 proposes red\nexpect by 5ms chosen red")
 	require.Equal(t, "not by the deadline; nothing is chosen", v.Cases[0].Expectations[0].Detail)
 }

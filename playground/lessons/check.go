@@ -122,8 +122,11 @@ func (pl *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun)
 func (pl *parsedLesson) checkRunOutcome(r *finishedRun, block int, failure string) {
 	unmet := r.unmetExpectations()
 	for _, o := range unmet {
-		pl.addError(r.script.lessonLineOf(o.Expect.Pos),
-			strings.TrimSuffix(failure+": "+o.Detail, ": "))
+		problem := failure
+		if o.Detail != "" {
+			problem += "; actual result: " + o.Detail
+		}
+		pl.addError(r.script.lessonLineOf(o.Expect.Pos), problem)
 	}
 	if len(r.expectationOutcomes()) == 0 {
 		pl.addError(block, "this block needs an `expect` line that confirms its conclusion")

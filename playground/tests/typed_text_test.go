@@ -131,14 +131,25 @@ func TestEditorShowsTheExpectationsThatAnEditBreaks(t *testing.T) {
 	p.wait(fullyVisible(".faults li"))
 	p.clickOn(element(".faults button"))
 	p.wait(editorPart(".cm-activeLine", "expect livelock 100"))
-	p.wait(uncoveredInEditor(editorPart(".cm-remark", "Not met")))
+	p.wait(uncoveredInEditor(editorPart(".cm-remark", "Expected")))
+	p.awaitText(".faults", "Expected nothing chosen, but red is chosen.")
 	require.Empty(t, p.accessibilityViolations())
 
 	// The run on screen now passes, but its control does not.
 	p.retypeLine(desktop, "after 200ms", "after 15ms P2 proposes blue")
 	p.wait("!" + element(".faults"))
 	p.retypeLine(desktop, "rounds < 20", "expect rounds < 1")
-	p.awaitText(".faults", "Not met in control paxos")
+	p.awaitText(".faults", "Expected rounds < 1 in control paxos")
+}
+
+func TestMisspelledRoleIsTheOnlyErrorInTheEditor(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, desktop, "#T-10&view=text")
+	p.click(".textbar", "Edit")
+	p.retypeLine(desktop, "acceptors A1", "cceptors A1 A2 A3")
+	p.awaitText(".faults", "did you mean acceptors?")
+	require.Equal(t, "1 error", p.text(".textbar .bad"))
 }
 
 func TestEditorKeepsItsSizeWhenTheReferenceArrives(t *testing.T) {

@@ -218,3 +218,13 @@ func TestLessonStatesTheClickForEveryMoveThatAMenuOffers(t *testing.T) {
 		}
 	}
 }
+
+func TestLessonFileThatIsDroppedOnTheWorkbenchOpensInTheLessonEditor(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, desktop, "")
+	lesson := strings.Replace(lessonTemplate(t), "A message to one server", "From a file", 1)
+	p.dropFile("lesson.md", fmt.Sprintf("%q", lesson))
+	p.awaitText(".writer-checks", "All checks pass")
+	p.awaitText("h1", "From a file")
+}

@@ -1,4 +1,5 @@
-// Opens the scenarios, traces and saved pages that the user drops on the page or picks in a dialog.
+// Opens the scenarios, lessons, traces and saved pages that the user drops on the page or picks in
+// a dialog.
 
 import type { App } from "../app";
 import { savedLink } from "../export/saved-page";
@@ -78,8 +79,10 @@ export async function openFile(app: App, file: File): Promise<void> {
     const text = await readText(file);
     if (isTrace(text)) return await app.openTrace(text, file.name);
     if (fragmentIn(text)) return await followLink(app, fragmentIn(text));
-    if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
-    app.openText(text);
+    // A lesson contains scenarios, each in such a block.
+    if (text.includes("```run")) (await import("./lesson-view")).editLesson(text);
+    else if (isScenario(text)) app.openText(text);
+    else throw new Error("it has neither a protocol line nor trace events");
     announce();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

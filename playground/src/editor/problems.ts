@@ -3,6 +3,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { statementOf } from "../engine/statements";
 import type { Failure } from "../model/file-failures";
 import { hasOnlyErrors, lineLink, withCodeSpans } from "../panels/placeholder";
 import { capital } from "../panels/search-results";
@@ -19,9 +20,22 @@ export function problemsOf({ state }: Run, failures: Failure[]): Remark[] {
   return failures.map(({ place, line, text, detail }) => {
     // An error in another run has no text, and a violated property has no line.
     if (!text) return { line, text: capital(detail) };
-    const subject = line ? "Not met" : `The check \`${text}\` fails`;
-    return { line, text: `${subject}${place && ` in ${place}`}${detail && `: ${detail}`}` };
+    const where = place && ` in ${place}`;
+    if (line) return { line, text: unmet(text, where, detail) };
+    return { line, text: `The check \`${text}\` fails${where}${detail && `: ${detail}`}` };
   });
+}
+
+/** Names the expectation too, because its result alone would read as the thing that is missing. */
+function unmet(text: string, where: string, result: string): string {
+  const { kind, args, claims } = statementOf(text);
+  // A step that never ran, or a search without an answer, also counts as an unmet expectation.
+  if (kind !== "expect") return `This line fails${where}${result && `: ${result}`}`;
+  const expected = `Expected \`${args.join(" ")}\`${where}`;
+  if (!result) return `${expected}, but that is not met.`;
+  // The result of a property or a search is no clause, but a report such as "violated: …".
+  const isClause = claims.some((claim) => claim.kind !== "holds" && claim.kind !== "breaks");
+  return isClause ? `${expected}, but ${result}.` : `${expected}. Actual result: ${result}`;
 }
 
 /** Counts the problems of a text, or else its lines. */
