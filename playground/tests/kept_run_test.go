@@ -111,6 +111,54 @@ func TestWorkbenchKeepsAMoveJustBeforeAReload(t *testing.T) {
 	require.Equal(t, 3, p.position())
 }
 
+func TestReloadJustAfterAClickShowsTheEndOfTheRun(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	sender := openShared(t, desktop, "#new")
+	sender.change(desktop, namedButton("P1 proposes tea"), firstDeliveryJS, firstDeliveryJS)
+	for _, p := range []*tab{openSavedRun(t, sender.savePage()), sender} {
+		if p != sender {
+			p.change(desktop, namedButton("Continue from here"))
+		}
+		before := p.eventCount()
+		// The reload comes when the scenario has the new step, but its run has not arrived.
+		p.do(`const post = Worker.prototype.postMessage;
+			Worker.prototype.postMessage = function (message, ...rest) {
+				if (JSON.stringify(message).includes('"parse"')) window.isHeld = true;
+				if (!window.isHeld) post.call(this, message, ...rest);
+			}`)
+		p.touchMiddle(desktop, firstDeliveryJS)
+		for isHeld := false; !isHeld; {
+			isHeld = eval[bool](p, "!!window.isHeld")
+		}
+		p.reload()
+		require.Greater(t, p.eventCount(), before)
+		require.Equal(t, p.eventCount(), p.position())
+	}
+}
+
+func TestNodeThatIsRemovedAndAddedAgainGetsItsStepsBack(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#break")
+	p.change(desktop, namedButton("P1 proposes tea"), firstDeliveryJS, namedButton("P2 proposes milk"),
+		firstDeliveryJS, firstDeliveryJS)
+	story, events := p.text(".key-moments"), p.eventCount()
+	for _, role := range []string{"Proposers", "Acceptors"} {
+		fewer, more := namedButton(role+": one fewer"), namedButton(role+": one more")
+		p.change(desktop, fewer)
+		require.Less(t, p.eventCount(), events)
+		p.change(desktop, more)
+		require.Equal(t, events, p.eventCount())
+		require.Equal(t, story, p.text(".key-moments"))
+	}
+
+	fewer, more := namedButton("Acceptors: one fewer"), namedButton("Acceptors: one more")
+	p.change(desktop, fewer, namedButton("Proposers: one fewer"), fewer)
+	p.change(desktop, more, namedButton("Proposers: one more"), more)
+	require.Equal(t, story, p.text(".key-moments"))
+}
+
 // reloadPlay reloads the page, and returns the time at which Play was just before.
 func (p playTab) reloadPlay() int {
 	p.t.Helper()

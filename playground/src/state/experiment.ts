@@ -27,6 +27,7 @@ import {
 } from "../model/settings";
 import { withMatchingDisks } from "../model/slow-disks";
 import { textOf } from "./catalog";
+import type { Landing } from "./landing";
 import type { Session } from "./session";
 import type { Store } from "./store";
 
@@ -39,6 +40,8 @@ interface Edit {
   text: string;
   name: string;
   removed?: string;
+  /** The role that has gained or lost a node. */
+  role?: "acceptors" | "proposers";
 }
 
 /** Whether the form can add or subtract one from a size. */
@@ -68,6 +71,11 @@ export class Experiment {
   /** Changes are applied one at a time, so that two quick clicks both count. */
   private queue: Promise<void>;
   private awaited: { text: string; onAnswer: (result: Exploration) => void } | undefined;
+  /** For each role, the scenario before a node was removed, by the text that this left. */
+  private beforeRemoval = {
+    acceptors: new Map<string, string>(),
+    proposers: new Map<string, string>(),
+  };
   private read: (Shown & { settings: Settings; isSearch: boolean }) | undefined;
 
   constructor(
@@ -117,7 +125,7 @@ export class Experiment {
       const next = { ...sizes, [size]: sizes[size] + by };
       if (size === "acceptors") {
         const name = next.acceptors === 1 ? "1 acceptor" : `${next.acceptors} acceptors`;
-        return { ...withAcceptor(shown, by, this.table), name };
+        return { ...withAcceptor(shown, by, this.table), name, role: size };
       }
       // A quorum that the text made larger than the cluster would make the change fail.
       next.promises = Math.min(next.promises, next.acceptors);
@@ -135,7 +143,8 @@ export class Experiment {
   stepProposers(by: 1 | -1): void {
     this.change((shown) => {
       if (!canStepProposers(proposersOf(shown).length, by)) return undefined;
-      return { ...withProposer(shown, by), name: `one ${by > 0 ? "more" : "fewer"} proposer` };
+      const name = `one ${by > 0 ? "more" : "fewer"} proposer`;
+      return { ...withProposer(shown, by), name, role: "proposers" };
     });
   }
 
@@ -216,6 +225,13 @@ export class Experiment {
       const made = edit(shown, settings);
       if (!made || made.text === shown.text) return;
       const { reading } = this.store.state;
+      const landing: Landing = reading ? { at: "end", from: 0 } : { at: "open" };
+
+      // A node that returns straight after its removal brings back its name and its steps.
+      const removals = made.role && this.beforeRemoval[made.role];
+      const earlier = made.removed === undefined && removals?.get(shown.text);
+      if (earlier) return await this.session.rewrite(earlier, made.name, "", landing);
+
       // Only in the Workbench does the user see the text, and expect its other lines to stay.
       if (reading) {
         const steps = withActionsInPlace(made.text, this.session.run.state.trace);
@@ -228,9 +244,9 @@ export class Experiment {
         : await this.repair({ ...shown, text: await this.undescribed(made.text) }, made.removed);
       if (this.session.text !== before) throw new Error("the scenario changed in the meantime");
       if (text === shown.text) throw new Error(`${made.name} has no effect on this search`);
-      if (!reading) return this.session.rewrite(text, made.name, repairNotice(repairs));
-      await this.session.rewrite(text, made.name, "", { at: "end", from: 0 });
-      if (repairs)
+      await this.session.rewrite(text, made.name, reading ? "" : repairNotice(repairs), landing);
+      if (made.removed !== undefined) removals?.set(this.session.text, shown.text);
+      if (reading && repairs)
         this.session.toast(
           "Steps that are impossible with these settings are skipped.",
           REFUSAL_MS,

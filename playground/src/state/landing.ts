@@ -1,6 +1,7 @@
 // Decides where the playhead goes when a run arrives, so that a change shows its result at once.
 
 import { Kind } from "../engine/core.gen";
+import type { View } from "../engine/link";
 import { endOfStep } from "../model/navigation";
 import type { Trace } from "../model/trace";
 import type { RunState } from "./run";
@@ -14,6 +15,11 @@ export type Landing =
   | { at: "line"; from: number; line: string }
   /** Where an edit of the text has had an effect, compared with the run before it. */
   | { at: "edit"; from: number; before: Trace };
+
+/** How to show a run. After a reload, `landing` can take the place of an unknown position. */
+export interface Opening extends View {
+  landing?: Landing;
+}
 
 /** Returns the position that `landing` refers to, or -1 if it is not known yet. */
 export function landingPosition(run: RunState, landing: Landing, ended: boolean): number {

@@ -4,10 +4,11 @@
 
 import type { Link } from "../engine/link";
 import { migratedAsTyped, NEWEST_VERSION } from "../engine/text-version";
+import type { Opening } from "./landing";
 
 const KEY = "synod.unwritten";
 
-export interface UnwrittenRun extends Link {
+export interface UnwrittenRun extends Link, Opening {
   /** Play's playhead in milliseconds, which can be between two events. */
   time?: number;
   /** Whether Play shows somebody else's run. */

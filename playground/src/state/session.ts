@@ -6,13 +6,12 @@ import type { Core } from "../engine/core";
 import { type Deed, LayoutFlag } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
 import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
-import type { View } from "../engine/link";
 import { loadParser } from "../engine/statements";
 import { Trace } from "../model/trace";
 import { type Branch, grow, RecentRuns, root } from "./branches";
 import { entryOf } from "./catalog";
 import { detailFlag } from "./detail";
-import { type Landing, landingPosition } from "./landing";
+import { type Landing, landingPosition, type Opening } from "./landing";
 import { notationFor } from "./notation";
 import { isRedundant } from "./redundant";
 import type { Run } from "./run";
@@ -29,6 +28,8 @@ export class Session {
   readonly core: Core;
   /** Where the playhead should go in the incoming run. Undefined once it is there. */
   private landing: Landing | undefined;
+  /** The landing of a text that is being parsed. */
+  private nextLanding: Landing | undefined;
   private shape: LayoutOptions = { width: 0, flags: 0 };
   /** The number of the last request for another run; answers to earlier ones are dropped. */
   private lastRequest = 0;
@@ -82,7 +83,7 @@ export class Session {
    * Opens a scenario. The playhead goes to the position in `view`, or else to the run's opening
    * position. If this tab has shown the scenario before, its branches are restored.
    */
-  async begin(text: string, view: View = {}, entry?: Entry, words?: string): Promise<void> {
+  async begin(text: string, view: Opening = {}, entry?: Entry, words?: string): Promise<void> {
     // Dismiss the toast, because its Undo button refers to the previous run.
     if (this.store.state.offers.length) this.dismissToast();
     this.run.set({
@@ -95,7 +96,7 @@ export class Session {
       selection: undefined,
     });
     [this.ownWords, this.linkWords] = [true, words];
-    const landing: Landing = view.at === undefined ? { at: "open" } : { at: view.at + 1 };
+    const landing = view.landing ?? { at: view.at === undefined ? "open" : view.at + 1 };
     this.pageRequest = this.lastRequest + 1;
     await this.rerun(text, landing, true);
   }
@@ -385,6 +386,7 @@ export class Session {
 
   /** Abandons the latest request, and keeps the run that is displayed or streaming in. */
   private keepRun(): void {
+    this.nextLanding = undefined;
     this.lastAnswered = this.lastRequest;
     this.run.set({ pending: this.incoming !== undefined });
   }
@@ -392,6 +394,13 @@ export class Session {
   private refuse(why: string): void {
     this.keepRun();
     this.toast(why);
+  }
+
+  /** Where the playhead is going in the current text's run, if it has not arrived there yet. */
+  get destination(): Landing | undefined {
+    return (
+      this.nextLanding ?? (this.otherOpen || !this.run.state.moved ? this.landing : undefined)
+    );
   }
 
   /** Returns where the playhead should go in the next run: where it is, or was about to go. */
@@ -414,6 +423,7 @@ export class Session {
     const request = this.startRequest();
     clearTimeout(this.typingTimer);
     this.typed = undefined;
+    this.nextLanding = landing;
     this.run.set({ text, playing: 0, cursor: undefined, pair: [], broken: "" });
     try {
       const [, parsed] = await Promise.all([loadParser(this.core), this.core.parse(text)]);
@@ -453,6 +463,7 @@ export class Session {
     const request = this.lastRequest;
     this.lastAnswered = request;
     [this.landing, this.incoming] = [landing, undefined];
+    this.nextLanding = undefined;
     const which = { text, case: chosen, run, control };
     if (this.ownWords)
       this.shape = { ...this.shape, flags: this.shape.flags & ~wordFlag(ALL_WORDS) };

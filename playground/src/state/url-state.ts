@@ -362,7 +362,10 @@ export class Address {
     // While a requested run has not arrived yet, `position` still belongs to the previous run.
     const at = (pending ? (branches[branch]?.position ?? position) : position) - 1;
     const choices = readView(this.choices(this.store.state.staged ? STAGE : undefined));
-    saveUnwritten(outdated, { text, at, ...choices });
+    // The position after an action is unknown until its run has arrived.
+    const { destination: to } = this.session;
+    const landing = to?.at === "end" || to?.at === "line" ? { landing: to } : {};
+    saveUnwritten(outdated, { text, at, ...landing, ...choices });
   }
 
   /** Warns if the run's trace hash differs from the link's, which means that the core changed. */
