@@ -1,7 +1,6 @@
 package links
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,10 +13,6 @@ import (
 
 // minTellingLine is the length from which two equal `about` lines are no coincidence.
 const minTellingLine = 50
-
-// redundantOptionPattern matches the options by which an earlier release's link to a library
-// scenario differs from today's text. The scenario's heading is true of both.
-var redundantOptionPattern = regexp.MustCompile(` (defaults=0\.12|rules=2|damage=report)\b`)
 
 // CorrectHeading removes a library scenario's title and explanation from the header of a run that
 // differs from that scenario, because they may be false. An author's own text stays. The run's
@@ -73,20 +68,10 @@ func proseOf(text, prefix string) string {
 }
 
 // stepsOf returns the lines that decide what happens in a run, in canonical form.
-func stepsOf(text string) (steps []string) {
+func stepsOf(text string) []string {
 	// A text with an error has no run, so the caller has already reported it.
 	if file, err := scenario.Parse("", text, nil); err == nil {
 		text = scenario.Format(file)
 	}
-	for line := range strings.SplitSeq(text, "\n") {
-		line, _, _ = strings.Cut(line, " # ")
-		line = redundantOptionPattern.ReplaceAllString(line, "")
-		first, _, _ := strings.Cut(line, " ")
-		switch keyword, _, _ := strings.Cut(first, "="); keyword {
-		case "", "#", "title", "about", "cites", "note", "expect", "open", "words", "case":
-		default:
-			steps = append(steps, line)
-		}
-	}
-	return steps
+	return scenario.Effects(text)
 }

@@ -16,6 +16,7 @@ import { encodeTrace, type Link } from "./engine/link";
 import { cacheSite, onNewerVersion } from "./engine/site";
 import { isGame, openLevel } from "./learn/game";
 import type { ClusterApp } from "./live/cluster";
+import { proseOf } from "./model/prose";
 import { comparison } from "./panels/compare";
 import { detailChoice } from "./panels/detail-choice";
 import { events } from "./panels/event-list";
@@ -509,7 +510,7 @@ export async function startWorkbench(nodes: Listing[]): Promise<void> {
   recordSolvedExercises(app);
   checkOtherRuns(app);
   // Only the original's text shows how a shared run was changed. Without it, the page says less.
-  once(() => store.state.reading && /^cites /m.test(session.text), fetchTexts);
+  once(() => store.state.reading && proseOf(session.text, "cites") !== "", fetchTexts);
   narrow.addEventListener("change", () => store.changed());
   document.querySelector(".skip")!.addEventListener("click", (e) => {
     e.preventDefault(); // following the link would overwrite the run in the URL

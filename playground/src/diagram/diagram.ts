@@ -6,7 +6,7 @@ import type { Arrow } from "../engine/layout";
 import { messageEvents } from "../model/navigation";
 import type { Trace } from "../model/trace";
 import type { Run } from "../state/run";
-import { type Draft, deliversManually, formatDuration, sides } from "./draft";
+import { type Draft, formatDuration, sides } from "./draft";
 import { paint } from "./paint";
 import {
   AXIS,
@@ -301,8 +301,8 @@ export class Diagram {
    */
   headAt(px: number, py: number, reach: number): { send: number; arrow: Arrow } | undefined {
     const scene = this.scene();
-    const { source, text } = this.run().state;
-    if (!scene || source !== "text" || deliversManually(text)) return undefined;
+    const { source, describe } = this.run().state;
+    if (!scene || source !== "text" || describe?.schedule === "by-hand") return undefined;
     const { layout, view } = scene;
     const x = timeAt(view, this.vertical ? py : px);
     let found: { send: number; arrow: Arrow } | undefined;

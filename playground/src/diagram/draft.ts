@@ -76,8 +76,3 @@ export function formatDuration(us: number): string {
 export function sides(names: string[], row: number): string {
   return `${names.slice(0, row + 1).join(" ")} | ${names.slice(row + 1).join(" ")}`;
 }
-
-/** Whether the scenario delivers each message explicitly, in which case delays have no effect. */
-export function deliversManually(text: string): boolean {
-  return /^schedule +by-hand/m.test(text);
-}

@@ -25,6 +25,8 @@ export interface Statement {
   source: string;
   /** The line in canonical form, without its comment. */
   text: string;
+  /** The words of `text`, with each range of nodes expanded. */
+  words: string[];
   comment: string;
   /** The part of `text` that decides what happens in a run. A title or a note has none. */
   effect: string;
@@ -82,6 +84,7 @@ export interface Claim {
 const EMPTY: Omit<Statement, "line" | "source"> = {
   kind: "unreadable",
   text: "",
+  words: [],
   comment: "",
   effect: "",
   case: -1,
@@ -107,7 +110,11 @@ let loading: Promise<void> | undefined;
 
 /** Loads the parser, unless that has begun already. A session does so before it runs a text. */
 export function loadParser(core: Pick<Core, "module">): Promise<void> {
-  loading ??= core.module().then(Instance.start).then(useParser);
+  if (parser) return Promise.resolve();
+  loading ??= core
+    .module()
+    .then((module) => Instance.start(module))
+    .then(useParser);
   loading.catch(() => (loading = undefined));
   return loading;
 }
@@ -190,6 +197,9 @@ export function actionOf(s: Statement): string {
 
 export const isHeading = (s: Statement): boolean =>
   s.keyword === "title" || s.keyword === "about";
+
+/** Whether a line is a step that a click has added in the middle of a run. */
+export const isMove = (s: Statement): boolean => s.when === "event";
 
 /** Returns a line that holds exactly this text, which must have no forbidden characters. */
 export function proseLine(keyword: "title" | "about", text: string): string {

@@ -3,7 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import guide from "../../docs/teaching.md";
 import type { App } from "../app";
-import { hasAnswer, withAnswer } from "../model/answer";
+import { isAnswerTo } from "../model/answer";
 import { proseOf } from "../model/prose";
 import { SavedRuns } from "../state/saved-runs";
 import type { Entry } from "../state/store";
@@ -30,14 +30,13 @@ export const EXERCISES: Entry[] = [...guide.matchAll(/^```exercise\r?\n(.*?)^```
 
 /** Returns the exercise that a scenario is, or that it answers. */
 export function exerciseOf(text: string): Entry | undefined {
-  const task = hasAnswer(text) ? withAnswer(text, []) : text;
-  return EXERCISES.find((exercise) => exercise.text === task);
+  return EXERCISES.find((exercise) => exercise.text === text || isAnswerTo(exercise.text, text));
 }
 
 /** Returns the visitor's answers to an exercise, the latest first. My runs has saved them. */
 export function savedAnswers(exercise: Entry): string[] {
   const texts = new SavedRuns(() => localStorage).list().map(({ text }) => text);
-  return texts.filter((text) => hasAnswer(text) && exerciseOf(text) === exercise);
+  return texts.filter((text) => isAnswerTo(exercise.text, text));
 }
 
 /** Opens an exercise at the end of the visitor's latest answer, if there is one. */

@@ -6,6 +6,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { App } from "../app";
 import { Deed } from "../engine/core.gen";
+import { hasParser, type Statement, statementOf } from "../engine/statements";
 import type { Trace } from "../model/trace";
 import type { ExploreApp } from "../panels/explore";
 import { questionLine } from "../panels/explore";
@@ -81,7 +82,9 @@ export class Game {
   }
 
   undo(): void {
-    void this.session.replace(this.session.run.state.text.replace(/.*\n$/, ""));
+    void this.session.replace(
+      this.session.run.state.text.split("\n").toSpliced(-2, 1).join("\n"),
+    );
   }
 
   /** Records a solution with `steps` steps, and returns the player's best score for the level. */
@@ -134,7 +137,7 @@ export function game(app: GameApp): TemplateResult | undefined {
   // level allows.
   const asked = !level.goal && about?.trace === app.run.state.trace;
   const proved = asked && searches[0]?.result.complete;
-  const fair = isFair(level, steps);
+  const fair = !hasParser() || isFair(level, steps);
   if (broken && fair) app.game.record(level, steps.length);
   if (proved) app.game.record(level, 0);
   return html`<div class="game">
@@ -215,23 +218,23 @@ function share(app: GameApp, name: string, caption: string, text: string): Templ
   return button(name, () => app.copyGameLink(caption, link), !link);
 }
 
-const faults: [RegExp, string][] = [
-  [/^duplicate /, "Duplicate"],
-  [/^timeout /, "Time out"],
-  [/^crash /, "Crash"],
-  [/^restart /, "Restart"],
-  [/ suspects /, "Suspect"],
+const faults: [keyword: string, name: string][] = [
+  ["duplicate", "Duplicate"],
+  ["timeout", "Time out"],
+  ["crash", "Crash"],
+  ["restart", "Restart"],
+  ["suspects", "Suspect"],
 ];
 
 /** Returns the moves that involve a node, such as a crash or timeout, as entries of its menu. */
 export function nodeMoves(app: GameApp, name: string): Offer[] | undefined {
   const now = parseGame(app.run.state.text);
   if (!now) return undefined;
-  const subject = (move: string) => move.split(" ")[move.includes(" suspects ") ? 0 : 1];
   return app.game
     .moves(now.level, now.steps)
-    .filter((move) => !move.includes("->") && subject(move) === name)
-    .map((move) => [capital(move), () => app.game.play(move)]);
+    .map(statementOf)
+    .filter((move) => !move.message && move.nodes[0] === name)
+    .map(({ text }) => [capital(text), () => app.game.play(text)]);
 }
 
 /**
@@ -239,25 +242,29 @@ export function nodeMoves(app: GameApp, name: string): Offer[] | undefined {
  * player can deliver a message by clicking it.
  */
 function moves(app: GameApp, level: Level, steps: string[]): TemplateResult {
-  const all = app.game.moves(level, steps);
-  const buttons = (verb: RegExp) =>
+  const all = app.game.moves(level, steps).map(statementOf);
+  const movesWith = (keyword: string) => all.filter((move) => move.keyword === keyword);
+  const label = ({ keyword, args, nodes, to }: Statement) =>
+    (keyword === "suspects" ? [nodes, "->", to] : args).join(" ").replace("->", "→");
+  const buttons = (keyword: string) =>
     repeat(
-      all.filter((move) => verb.test(move)),
-      (move) => move,
-      (move) => html`<button class="act" aria-label=${move} @click=${() => app.game.play(move)}>
-        ${move.replace(verb, verb.source.startsWith("^") ? "" : " → ").replace("->", "→")}
+      movesWith(keyword),
+      (move) => move.text,
+      (
+        move,
+      ) => html`<button class="act" aria-label=${move.text} @click=${() => app.game.play(move.text)}>
+        ${label(move)}
       </button>`,
     );
-  const deliveries = /^deliver /;
-  const hint = all.some((move) => deliveries.test(move))
+  const hint = movesWith("deliver").length
     ? "Click a message to deliver it."
     : "No message can be delivered.";
   return html`<p class="do prompt">${icon("hand")}<span>${hint}</span></p>
     <div class="moves" aria-busy=${app.game.busy}>
       ${faults
-        .filter(([verb]) => all.some((move) => verb.test(move)))
-        .map(([verb, name]) => html`<p><span>${name}</span>${buttons(verb)}</p>`)}
-      <details><summary>Deliver from a list</summary><p>${buttons(deliveries)}</p></details>
+        .filter(([keyword]) => movesWith(keyword).length)
+        .map(([keyword, name]) => html`<p><span>${name}</span>${buttons(keyword)}</p>`)}
+      <details><summary>Deliver from a list</summary><p>${buttons("deliver")}</p></details>
     </div>`;
 }
 

@@ -13,6 +13,8 @@ import countedTwice from "../../levels/10-counted-twice.synod";
 import noDisk from "../../levels/11-no-disk.synod";
 import onASlide from "../../levels/12-on-a-slide.synod";
 import paxos from "../../levels/13-paxos.synod";
+import { type Statement, statementOf, withKeyword } from "../engine/statements";
+import { proseOf } from "../model/prose";
 
 export interface Level {
   title: string;
@@ -25,8 +27,8 @@ export interface Level {
   goal: string;
   /** The number of steps in the shortest solution. */
   par: number;
-  /** How many times each kind of fault may be played, by the name of its bound. */
-  faults: Record<string, number>;
+  /** The whole scenario. Its search has a bound for each kind of fault that may be played. */
+  text: string;
 }
 
 /**
@@ -57,18 +59,17 @@ export const levels: Level[] = [
   paxos,
 ].map(read);
 
+/** A level is listed and recognized before the core has loaded. */
 function read(text: string): Level {
-  const find = (line: RegExp) => text.match(line)?.[1] ?? "";
-  const faults = find(/^explore (.*)$/m).matchAll(/(\w+) (\d+)/g);
-  const title = find(/^title (.*)$/m);
+  const title = proseOf(text, "title");
   return {
     title,
     key: FIRST_TITLES[title] ?? title,
-    about: find(/^about (.*)$/m),
+    about: proseOf(text, "about"),
     start: text.slice(0, text.indexOf("explore ")),
-    goal: find(/^expect violation (.*)$/m),
-    par: Number(find(/^expect shortest (.*)$/m)),
-    faults: Object.fromEntries([...faults].map(([, name, n]) => [name, Number(n)])),
+    goal: proseOf(text, "expect violation"),
+    par: Number(proseOf(text, "expect shortest")),
+    text,
   };
 }
 
@@ -77,53 +78,58 @@ function read(text: string): Level {
  * ignored and old titles are accepted, because older links have different wording.
  */
 export function parseGame(text: string): { level: Level; steps: string[] } | undefined {
-  const body = (scenario: string) => /^title .*\nabout .*\n([\s\S]*)/.exec(scenario)?.[1];
-  const [rest, title] = [body(text), /^title (.*)/.exec(text)?.[1]];
+  const body = (scenario: string) => scenario.split("\n").slice(2).join("\n");
+  const title = proseOf(text, "title");
   const level = levels.find(
-    (l) => (title === l.title || title === l.key) && rest?.startsWith(body(l.start)!),
+    (l) => (title === l.title || title === l.key) && body(text).startsWith(body(l.start)),
   );
   if (!level) return undefined;
-  return { level, steps: rest!.slice(body(level.start)!.length).split("\n").filter(Boolean) };
+  return { level, steps: body(text).slice(body(level.start).length).split("\n").filter(Boolean) };
 }
 
-/** Matches the statements that count as a move. Each causes exactly one thing to happen. */
-const step = new RegExp(
-  `^(${[
-    "(deliver|duplicate) \\S+( #\\d+)? \\w+ -> \\w+",
-    "timeout \\w+ \\w+",
-    "(crash|restart) \\w+",
-    "\\w+ suspects \\w+",
-  ].join("|")})$`,
-);
+/** Whether a step counts as a move, which causes exactly one thing to happen. */
+function isSingleMove({
+  keyword,
+  args,
+  nodes,
+  to,
+  variant,
+  when,
+  isOptional,
+}: Statement): boolean {
+  if (when || isOptional || nodes.length !== 1) return false;
+  if (keyword === "deliver" || keyword === "duplicate")
+    return variant === "one" && to.length === 1;
+  if (keyword === "timeout") return args.length === 2;
+  return ["crash", "restart", "suspects"].includes(keyword) && args.length === 1 && to.length < 2;
+}
 
 const bounds: Record<string, string> = {
   duplicate: "duplicates",
   timeout: "timeouts",
   crash: "crashes",
   restart: "crashes",
+  suspects: "suspicions",
 };
 
 /** The choices that the level still allows after these steps. */
 export function allowed(level: Level, steps: string[], choices: string[]): string[] {
-  const left = new Map(Object.entries(level.faults));
-  const down = new Set<string>();
-  const boundOf = (step: string): string | undefined => {
-    const [verb = "", node = ""] = step.split(" ");
-    if (node === "suspects") return "suspicions";
-    // Restarting a stopped node does not count as a fault. Restarting a running node counts as a
-    // crash.
-    return verb === "restart" && down.has(node) ? undefined : bounds[verb];
-  };
-  for (const s of steps) {
+  const faults = withKeyword(level.text, "explore")[0]?.options ?? {};
+  const left = new Map(Object.entries(faults).map(([name, most]) => [name, Number(most)]));
+  const down = new Set<string | undefined>();
+  // Restarting a stopped node does not count as a fault. Restarting a running node counts as a crash.
+  const boundOf = ({ keyword, nodes }: Statement): string | undefined =>
+    keyword === "restart" && down.has(nodes[0]) ? undefined : bounds[keyword];
+  for (const s of steps.map(statementOf)) {
     const bound = boundOf(s);
     if (bound) left.set(bound, (left.get(bound) ?? 0) - 1);
-    const [verb, node = ""] = s.split(" ");
-    if (verb === "crash") down.add(node);
-    if (verb === "restart") down.delete(node);
+    if (s.keyword === "crash") down.add(s.nodes[0]);
+    if (s.keyword === "restart") down.delete(s.nodes[0]);
   }
-  return choices.filter((c) => {
-    const bound = boundOf(c);
-    return step.test(c) && (!bound || (left.get(bound) ?? 0) > 0);
+  return choices.filter((choice) => {
+    const s = statementOf(choice);
+    const bound = boundOf(s);
+    return isSingleMove(s) && (!bound || (left.get(bound) ?? 0) > 0);
   });
 }
 

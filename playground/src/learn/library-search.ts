@@ -1,5 +1,6 @@
 // Searches the scenarios and the lessons by keywords and their synonyms, and ranks the results.
 
+import { proseLines } from "../model/prose";
 import type { Place } from "../state/course";
 import type { Entry } from "../state/store";
 
@@ -98,10 +99,12 @@ function fieldsOf(item: Item): string[] {
 
 function scenarioFields(e: Entry): string[] {
   // The keywords `about` and `note` are removed, so that a phrase can match across lines.
-  const prose = e.text.match(/(?<=^(about|note) ).*$/gm) ?? [];
+  const prose = [...proseLines(e.text, "about"), ...proseLines(e.text, "note")];
   // A source writes the name of the protocol wait-for-learn as one word, WaitForLearn.
-  const protocols = e.text.match(/(?<=^(protocol|control) )\w+-\S+/gm) ?? [];
-  const names = protocols.map((name) => name.replaceAll("-", ""));
+  const protocols = [...proseLines(e.text, "protocol"), ...proseLines(e.text, "control")];
+  const names = protocols
+    .map((line) => line.split(" ")[0]!)
+    .flatMap((name) => (name.includes("-") ? name.replaceAll("-", "") : []));
   const description = [e.document, e.source, e.place, ...prose, ...names].join(" ");
   return [e.title, e.topic, description, e.text];
 }

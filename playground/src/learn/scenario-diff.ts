@@ -2,6 +2,7 @@
 
 import { html, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { edited, hasParser, isHeading, type Statement } from "../engine/statements";
 import { linesOf, originOf } from "../state/origin";
 import type { Entry } from "../state/store";
 import { entryButton } from "./related";
@@ -16,33 +17,27 @@ export interface Changed {
 /** The most added or removed lines that the description quotes. */
 const MAX_QUOTED_LINES = 3;
 
-let known: { text: string; library: Entry[]; changed: Changed | undefined } | undefined;
+let known: { from: Entry; text: string; summary: Changed["summary"] } | undefined;
 
 /** Returns the library scenario that a text was edited from and the changes, or else undefined. */
 export function changedFrom(library: Entry[], text: string): Changed | undefined {
-  if (known?.text !== text || known.library !== library) {
-    const lines = linesOf(text);
-    const from = originOf(library, text);
-    known = {
-      text,
-      library,
-      changed: from?.text ? { from, summary: summarize(linesOf(from.text), lines) } : undefined,
-    };
-  }
-  return known.changed;
+  const from = originOf(library, text);
+  if (!from?.text || !hasParser()) return undefined;
+  if (known?.text !== text || known.from !== from)
+    known = { from, text, summary: summarize(from.text, text) };
+  return known;
 }
 
 /**
  * Drops the title and the descriptions, which do not affect the run. A link from an earlier release
  * may word them differently, and should not look as if someone had changed its steps.
  */
-function withoutProse(lines: string[]): string[] {
-  return lines
-    .filter((line) => !/^(title|about)[ =]/.test(line))
-    .map((line) => line.replace(/^(case \S+) .*/, "$1"));
+function withoutProse(text: string): string[] {
+  const shortened = (s: Statement) => (s.kind === "case" ? `case ${s.args[0]}` : undefined);
+  return linesOf(edited(text, (s) => (isHeading(s) ? [] : shortened(s))));
 }
 
-function summarize(before: string[], after: string[]): Changed["summary"] {
+function summarize(before: string, after: string): Changed["summary"] {
   const { added, removed } = compare(withoutProse(before), withoutProse(after));
   if (!added.length && !removed.length) return [", with different wording or layout"];
   if (added.length === removed.length && added.length === 1)

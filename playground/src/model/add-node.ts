@@ -1,6 +1,7 @@
 // Adds a node to a scenario.
 
 import type { Describe } from "../engine/abi";
+import { reworded, settingOf, statementsOf } from "../engine/statements";
 
 /** The roles that can be added, each with the first letter of a generated node name. */
 const INITIALS: Record<string, string> = {
@@ -31,43 +32,24 @@ export function addNode(
   role: string,
   nodes: Describe["nodes"],
 ): { text: string; name: string } {
-  const lines = text.split("\n");
-  const at = lastLine(lines, chosen, `${role}s`);
-  const [, declared = "", comment = ""] = /^(.*?)(\s+#.*)?$/.exec(lines[at] ?? "")!;
-  if (declared.includes("$"))
+  const declaration = settingOf(text, `${role}s`, chosen);
+  if (declaration?.hasVariables)
     throw new Error(`the ${role}s depend on a variable; edit the scenario's "each" line instead`);
   const last = nodes.findLast((n) => n.roles.includes(role))?.name;
-  // A removed node can still be named in the comments that its steps became.
-  const code = text.replace(/^#.*/gm, "");
-  const words = new Set([...code.split(/[^\p{L}\p{N}_'-]+/u), ...nodes.map((n) => n.name)]);
+  const words = statementsOf(text).flatMap((s) => s.words);
+  const taken = new Set([...words, ...nodes.map((n) => n.name)]);
   let name = successor(last ?? "", role);
-  while (words.has(name)) name = successor(name, role);
-  if (at >= 0) lines[at] = `${declared} ${name}${comment}`;
+  while (taken.has(name)) name = successor(name, role);
+
+  const lines = text.split("\n");
+  if (declaration) lines[declaration.line - 1] = reworded(declaration, [declaration.text, name]);
   else {
     // Nodes are numbered in the order of their lines, so a new role goes after the others.
     const roles = [...Object.keys(INITIALS).map((r) => `${r}s`), "coordinator"];
-    const after = Math.max(...roles.map((r) => lastLine(lines, chosen, r)));
-    lines.splice(after + 1, 0, `${role}s ${name}`);
+    const after = Math.max(...roles.map((r) => settingOf(text, r, chosen)?.line ?? 0));
+    lines.splice(after, 0, `${role}s ${name}`);
   }
   return { text: lines.join("\n"), name };
-}
-
-/**
- * Returns the indexes of the lines that begin with `keyword`. It searches only the lines before the
- * first `case` section, and the section with the index `chosen`.
- */
-export function linesOfCase(lines: string[], chosen: number, keyword: string): number[] {
-  let section = -1;
-  return lines.flatMap((line, i) => {
-    const first = line.trim().split(/[ =]/)[0];
-    if (first === "case") section++;
-    return first === keyword && (section < 0 || section === chosen) ? [i] : [];
-  });
-}
-
-/** Returns the last result of `linesOfCase`, which overrides the others, or -1. */
-export function lastLine(lines: string[], chosen: number, keyword: string): number {
-  return linesOfCase(lines, chosen, keyword).at(-1) ?? -1;
 }
 
 /** The name that continues a series: A3 is followed by A4, and B by C. */

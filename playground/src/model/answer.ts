@@ -1,13 +1,10 @@
 // The text of an exercise, with the steps that a student has added. A comment separates those from
 // the teacher's opening steps, so a link or a saved page needs nothing but the scenario.
 
-import { isSetup } from "./script-edits";
+import { statementsOf, withKeyword } from "../engine/statements";
 
 /** native/internal/exercise knows this comment too. Saved answers depend on its wording. */
 const ANSWER_COMMENT = "# The answer begins here.";
-
-const EXPECTATION = /^(at \S+ )?expect /;
-const NO_STEP = /^(#|$|(title|about|cites|measure)[ =])/;
 
 /** The lines of an exercise, in the order in which they appear. */
 interface Parts {
@@ -19,25 +16,27 @@ interface Parts {
   goals: string[];
 }
 
-function isStep(line: string): boolean {
-  const words = line.trim();
-  return !(NO_STEP.test(words) || EXPECTATION.test(words) || isSetup(words));
-}
-
 export function hasAnswer(text: string): boolean {
   return text.includes(`\n${ANSWER_COMMENT}\n`);
 }
 
+/** Whether a text is a task with an answer. It can be called before the core has loaded. */
+export function isAnswerTo(task: string, text: string): boolean {
+  const [opening = "", rest] = text.split(`${ANSWER_COMMENT}\n`);
+  return task.startsWith(opening) && rest?.endsWith(task.slice(opening.length)) === true;
+}
+
 /** Returns the index of the line at which a further step belongs. */
-export function endOfSteps(lines: string[]): number {
-  const last = lines.findLastIndex(isStep);
-  return last < 0 ? lines.findIndex((line) => EXPECTATION.test(line.trim())) : last + 1;
+export function endOfSteps(text: string): number {
+  const all = statementsOf(text);
+  const last = all.findLast((s) => s.kind === "step" || s.kind === "unreadable");
+  return last?.line ?? all.findIndex((s) => s.kind === "expect");
 }
 
 export function partsOf(text: string): Parts {
   const comment = text.split("\n").indexOf(ANSWER_COMMENT);
   const lines = text.split("\n").filter((line) => line !== ANSWER_COMMENT);
-  const end = endOfSteps(lines);
+  const end = endOfSteps(lines.join("\n"));
   const start = comment < 0 ? end : Math.min(comment, end);
   return {
     opening: lines.slice(0, start),
@@ -48,7 +47,8 @@ export function partsOf(text: string): Parts {
 
 /** Whether one of the student's steps wipes a disk. */
 export function wipesDisk(text: string): boolean {
-  return partsOf(text).answer.some((step) => /^\s*(at event \S+ +)?(try +)?wipe /i.test(step));
+  const comment = statementsOf(text).find((s) => s.source === ANSWER_COMMENT);
+  return comment !== undefined && withKeyword(text, "wipe").some((s) => s.line > comment.line);
 }
 
 /** Replaces the student's steps. Without any, the result is the exercise as the teacher wrote it. */

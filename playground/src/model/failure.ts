@@ -1,6 +1,15 @@
 // Explains in plain words how a run goes wrong, and why Paxos does under the form's settings.
 
 import { Kind } from "../engine/core.gen";
+import {
+  edited,
+  isHeading,
+  type Statement,
+  settingOf,
+  statementsOf,
+  withKeyword,
+  without,
+} from "../engine/statements";
 import type { Sizes } from "./settings";
 import type { Trace } from "./trace";
 
@@ -11,32 +20,36 @@ export const VARIED_FAILURE_TITLE = "A variation of a run that the search found"
 
 /** Matches the core's description of a found run, or the end of `quorumFlaw` or `fatalEnd`. */
 const EXPLANATION =
-  /^about(?: |=")Found by the search|(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
+  /^Found by the search|(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
 
 /**
  * Returns the lines in which the search describes its run. A link does not record who wrote a line,
  * so only their form tells them from those that a user has added.
  */
 export function findingOf(text: string): string[] {
-  const lines = text.split("\n");
-  const about = lines.filter((line) => line.startsWith("about") && EXPLANATION.test(line));
+  const about = withKeyword(text, "about").find((s) => EXPLANATION.test(s.args.join(" ")));
   // A search for a violation expects nothing else, whereas a search for a state describes that state.
-  const foundState = /^title The shortest way to (?!break )(.*)/m.exec(text)?.[1] ?? "";
-  const isClaim = (line: string): boolean =>
-    /^(open here|expect breaks )/.test(line) ||
-    (line.startsWith("expect ") && foundState.includes(line.slice("expect ".length)));
-  return [...about.slice(0, 1), ...lines.filter(isClaim)];
+  const foundState = /^The shortest way to (?!break )(.*)/.exec(titleOf(text))?.[1] ?? "";
+  const isFinding = (s: Statement): boolean =>
+    s.line === about?.line ||
+    s.keyword === "open" ||
+    s.claims[0]?.kind === "breaks" ||
+    (s.kind === "expect" && foundState.includes(s.args.join(" ")));
+  return statementsOf(text)
+    .filter(isFinding)
+    .map((s) => s.source);
 }
+
+const titleOf = (text: string): string => settingOf(text, "title")?.args[0] ?? "";
 
 /** Removes what the search claims about its run, which a change can make false. */
 export function withoutFinding(text: string): string {
-  if (!text.startsWith(`title ${FAILURE_TITLE}\n`)) return text;
+  if (titleOf(text) !== FAILURE_TITLE) return text;
   const finding = new Set(findingOf(text));
-  return text
-    .replace(FAILURE_TITLE, VARIED_FAILURE_TITLE)
-    .split("\n")
-    .filter((line) => !finding.has(line))
-    .join("\n");
+  return edited(text, (s) => {
+    if (s.keyword === "title") return `title ${VARIED_FAILURE_TITLE}`;
+    return finding.has(s.source) ? [] : undefined;
+  });
 }
 
 /** Whether a search wrote this title and explanation. */
@@ -73,7 +86,7 @@ export function fatalEnd(property: string, guarantee: string | undefined): strin
 
 /** Replaces the title and description that the search wrote, which quote the scenario language. */
 export function describedFailure(counterexample: string, explanation: string): string {
-  const steps = counterexample.replace(/^(title|about)[ =].*\n/gm, "");
+  const steps = without(counterexample, isHeading);
   const about = explanation && `about ${explanation}\n`;
   return `title ${FAILURE_TITLE}\n${about}${steps}`;
 }

@@ -2,6 +2,7 @@
 // its answer leads to the library's counterexample. The core decides which options are unsafe.
 
 import type { Mistake } from "../engine/abi";
+import { withKeyword } from "../engine/statements";
 import type { Options } from "./settings";
 
 export interface KnownMistake extends Mistake {
@@ -29,6 +30,5 @@ export function knownMistake(
 
 /** Returns the index of the `case` section in which a scenario shows a mistake. */
 export function caseOf(mistake: Mistake, scenario: string): number {
-  const names = [...scenario.matchAll(/^case (\S+)/gm)].map(([, name]) => name);
-  return Math.max(names.indexOf(mistake.case), 0);
+  return withKeyword(scenario, "case").find((s) => s.args[0] === mistake.case)?.case ?? 0;
 }

@@ -1,10 +1,6 @@
-// Reads and writes a scenario's title and explanation without the core. A line such as
-// `title="C# or F#?"` has the verbatim form of core/scenario/internal/syntax/verbatim.go.
-
-/** Matches the characters that the scenario language forbids, and tabs and line feeds. */
-const CONTROL = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
-/** Matches a comment, a variable, and the spaces and invisible characters that a plain line loses. */
-const NOT_PLAIN = /#(?!\d)|\$\{?\p{L}|^ | $| {2}|[^\S ]|[\u00ad\u200b\u2060]/u;
+// Reads a line such as a scenario's title, for the views that are drawn before the core has loaded.
+// All other code asks the core, through engine/statements.ts. A line such as `title="C# or F#?"` has
+// the verbatim form of core/scenario/internal/syntax/verbatim.go.
 
 /** Joins the lines that begin with a keyword, without that keyword. */
 export function proseOf(text: string, keyword: string): string {
@@ -19,16 +15,4 @@ export function proseLines(text: string, keyword: string): string[] {
 
 function unescaped(verbatim: string): string {
   return verbatim.replace(/\\(.)/g, (_, sign: string) => (sign === "n" ? "\n" : sign));
-}
-
-/** Returns a line that holds exactly this text. It is verbatim only if that is necessary. */
-export function proseLine(keyword: "title" | "about", typed: string): string {
-  const text = withoutControls(typed, keyword === "about" ? "\t\n" : "\t");
-  if (!NOT_PLAIN.test(text)) return `${keyword} ${text}`;
-  return `${keyword}="${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
-}
-
-/** Replaces each control character by a space, unless it is one of `kept`. */
-export function withoutControls(text: string, kept: string): string {
-  return text.replace(CONTROL, (control) => (kept.includes(control) ? control : " "));
 }

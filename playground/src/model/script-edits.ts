@@ -1,14 +1,24 @@
 // Changes to a scenario's text that a visitor makes without the editor.
 
-import { linesOfCase } from "./add-node";
-import { proseLine, withoutControls } from "./prose";
+import {
+  actionOf,
+  isHeading,
+  proseLine,
+  reworded,
+  type Statement,
+  statementOf,
+  statementsOf,
+  without,
+} from "../engine/statements";
 import type { Trace } from "./trace";
 
 /** Joins statements such as `deliver accept #1 P1 -> A1` that share their sender or receiver. */
 export function joinDeliveries(statements: string[]): string[] {
   const joined: { verb: string; from: string; to: string }[] = [];
   for (const statement of statements) {
-    const [, verb = "", from = "", to = ""] = /^(.*) (\S+) -> (\S+)$/.exec(statement) ?? [];
+    const { words } = statementOf(statement);
+    const [from = "", , to = ""] = words.slice(-3);
+    const verb = words.slice(0, -3).join(" ");
     const last = joined.at(-1);
     if (last?.verb === verb && last.from === from && !last.to.split(" ").includes(to))
       last.to += ` ${to}`;
@@ -17,6 +27,12 @@ export function joinDeliveries(statements: string[]): string[] {
     else joined.push({ verb, from, to });
   }
   return joined.map(({ verb, from, to }) => `${verb} ${from} -> ${to}`);
+}
+
+/** Replaces each character that the language forbids by a space, unless it is one of `kept`. */
+function withoutControls(text: string, kept: string): string {
+  const controls = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
+  return text.replace(controls, (control) => (kept.includes(control) ? control : " "));
 }
 
 /** Writes a value as one word of the scenario language. A quotation mark within it is doubled. */
@@ -32,30 +48,23 @@ export function typedValue(word: string): string {
 
 /** Replaces the title and the explanation of the `case` section with the index `chosen`. */
 export function withHeading(text: string, chosen: number, title: string, about: string): string {
-  const lines = text.split("\n");
-  const old = ["title", "about"].flatMap((keyword) => linesOfCase(lines, chosen, keyword));
   const heading = [];
-  if (title.trim()) heading.push(proseLine("title", title));
-  if (about.trim()) heading.push(proseLine("about", about));
-  const rest = lines.filter((_, i) => !old.includes(i));
+  if (title.trim()) heading.push(proseLine("title", withoutControls(title, "\t")));
+  if (about.trim()) heading.push(proseLine("about", withoutControls(about, "\t\n")));
+  const rest = statementsOf(text).filter(
+    (s) => !isHeading(s) || (s.case >= 0 && s.case !== chosen),
+  );
   // The line with the language's version must stay first.
+  const at = rest.findIndex((s) => s.keyword === "synod") + 1;
   return rest
-    .toSpliced(rest.findIndex((line) => line.startsWith("synod ")) + 1, 0, ...heading)
+    .map((s) => s.source)
+    .toSpliced(at, 0, ...heading)
     .join("\n");
 }
 
-/** The first words of the lines that set a run up. `disk` and `timeout` can also begin a step. */
-const SETUP = new RegExp(
-  "^((synod|protocol|servers|proposers|acceptors|learners|clients|coordinator|participants|" +
-    "spares|machine|words|seed|network|link|detector|retry|schedule|until|disk sync) |" +
-    "timeout [\\d.]+[a-zµ]*s\\b)",
-);
-
-export const isSetup = (line: string): boolean => SETUP.test(line);
-
 /** Returns a scenario with the same nodes and rules, in which nothing has happened yet. */
 export function withoutSteps(text: string): string {
-  return `${text.split("\n").filter(isSetup).join("\n")}\n`;
+  return `${without(text, (s) => s.kind !== "setup" || isHeading(s) || s.keyword === "cites")}\n`;
 }
 
 /**
@@ -63,8 +72,8 @@ export function withoutSteps(text: string): string {
  * settings give the events other numbers, so those lines would otherwise run at the wrong moment.
  */
 export function withActionsInPlace(text: string, trace: Trace): string {
-  const lines = text.split("\n");
-  const isAction = (n: number) => ACTION.test(lines[n]!);
+  const lines = statementsOf(text);
+  const isAction = (n: number) => lines[n]?.when === "event";
   const ran = new Set<number>();
   for (let i = 0; i < trace.count; i++) if (trace.line(i)) ran.add(trace.line(i) - 1);
   const order = [...lines.keys()].filter((n) => !isAction(n));
@@ -73,7 +82,6 @@ export function withActionsInPlace(text: string, trace: Trace): string {
     if (isAction(n)) order.splice(order.indexOf(previous) + 1, 0, n);
     previous = n;
   }
-  return order.map((n) => lines[n]!.replace(ACTION, "")).join("\n");
+  const inPlace = (s: Statement) => (s.when === "event" ? reworded(s, [actionOf(s)]) : s.source);
+  return order.map((n) => inPlace(lines[n]!)).join("\n");
 }
-
-const ACTION = /^at event \d+ /;

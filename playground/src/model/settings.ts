@@ -2,7 +2,15 @@
 // acceptors. Every function takes a scenario in canonical form, and leaves other lines as they are.
 
 import type { OptionTable } from "../engine/abi";
-import { addNode, lastLine, linesOfCase } from "./add-node";
+import {
+  actionOf,
+  edited,
+  reworded,
+  type Statement,
+  settingOf,
+  withKeyword,
+} from "../engine/statements";
+import { addNode } from "./add-node";
 
 /** A scenario, and the `case` section and `control` line that are shown. See `RunChoice`. */
 export interface Shown {
@@ -41,17 +49,15 @@ export function optionOwner(protocol: string): string {
 }
 
 export function readSettings(shown: Shown): Settings {
-  const lines = shown.text.split("\n");
-  const [, protocol = "", ...words] = wordsOf(lines[protocolLine(lines, shown)]);
-  const options: Options = Object.fromEntries(words.map((word) => word.split("=")));
-  const names = [...new Set(VOTERS.flatMap((role) => declared(lines, shown.case, role)))];
-  const sizes = sizesOf(options, names.length);
+  const { args: [protocol = ""] = [], options = {} } = protocolLine(shown) ?? {};
+  const acceptors = new Set(acceptorsOf(shown)).size;
+  const sizes = sizesOf(options, acceptors);
   const known =
     optionOwner(protocol) === BREAKABLE &&
-    names.length > 0 &&
-    !names.join().includes("$") &&
+    acceptors > 0 &&
+    !VOTERS.some((role) => roleLine(shown, role)?.hasVariables) &&
     Number.isInteger(sizes.promises + sizes.votes);
-  const proposers = new Set(PROPOSING.flatMap((role) => declared(lines, shown.case, role))).size;
+  const proposers = new Set(PROPOSING.flatMap((role) => declared(shown, role))).size;
   return { protocol, options, proposers, sizes: known ? sizes : undefined };
 }
 
@@ -69,29 +75,27 @@ function majority(acceptors: number): number {
 
 /** Changes options. It replaces `paxos` by `textbook` if only that protocol has one of them. */
 export function withOptions(shown: Shown, changes: Options, table: OptionTable): string {
-  const lines = shown.text.split("\n");
-  const at = protocolLine(lines, shown);
   const { protocol, options } = readSettings(shown);
   const kept = Object.entries({ ...options, ...changes }).filter(([, value]) => value);
   const fits = Object.entries(changes).every(
     ([name, value]) =>
       !value || table[protocol]?.some((o) => o.name === name && o.values.includes(value)),
   );
-  const words = kept.map((option) => option.join("="));
-  const name = fits ? protocol : optionOwner(protocol);
-  lines[at] = withWords(lines[at]!, [wordsOf(lines[at])[0]!, name, ...words]);
-  return lines.join("\n");
+  return withProtocol(shown, fits ? protocol : optionOwner(protocol), Object.fromEntries(kept));
+}
+
+function withProtocol(shown: Shown, name: string, options: Options): string {
+  const line = protocolLine(shown)!;
+  const words = Object.entries(options).map((option) => option.join("="));
+  return withWords(shown.text, line, [line.keyword, name, ...words]);
 }
 
 /** Replaces `textbook` by `paxos` if no option needs it any more. */
 export function onProductionCore(shown: Shown, table: OptionTable): string {
   const { protocol, options, sizes } = readSettings(shown);
   if (protocol !== BREAKABLE || !sizes) return shown.text;
-  const lines = shown.text.split("\n");
-  const at = protocolLine(lines, shown);
-  lines[at] = lines[at]!.replace(BREAKABLE, "paxos");
-  const needed = { ...options, ...quorumOptions(sizes) };
-  return withOptions({ ...shown, text: lines.join("\n") }, needed, table);
+  const text = withProtocol(shown, "paxos", options);
+  return withOptions({ ...shown, text }, { ...options, ...quorumOptions(sizes) }, table);
 }
 
 /** Returns the fewest options that select two quorum sizes. */
@@ -117,8 +121,7 @@ export function withAcceptor(
   by: 1 | -1,
   table: OptionTable,
 ): { text: string; removed?: string } {
-  const lines = shown.text.split("\n");
-  const role = VOTERS.find((r) => lastLine(lines, shown.case, `${r}s`) >= 0)!;
+  const role = VOTERS.find((r) => roleLine(shown, r))!;
   const { text, removed } = withNode(shown, role, by);
   if (removed === undefined) return { text };
   const smaller = { ...shown, text };
@@ -138,20 +141,17 @@ export function withProposer(shown: Shown, by: 1 | -1): { text: string; removed?
 }
 
 function withNode(shown: Shown, role: string, by: 1 | -1): { text: string; removed?: string } {
-  const lines = shown.text.split("\n");
-  const names = declared(lines, shown.case, role);
+  const names = declared(shown, role);
   if (by > 0) {
     const nodes = names.map((name) => ({ name, roles: [role], leads: false }));
     return { text: addNode(shown.text, shown.case, role, nodes).text };
   }
-  const at = lastLine(lines, shown.case, `${role}s`);
-  const removed = names.pop()!;
-  lines[at] = withWords(lines[at]!, [`${role}s`, ...names]);
-  return { text: lines.join("\n"), removed };
+  const text = withWords(shown.text, roleLine(shown, role)!, [`${role}s`, ...names.slice(0, -1)]);
+  return { text, removed: names.at(-1)! };
 }
 
 export function proposersOf(shown: Shown): string[] {
-  return declared(shown.text.split("\n"), shown.case, "proposer");
+  return declared(shown, "proposer");
 }
 
 /**
@@ -159,25 +159,29 @@ export function proposersOf(shown: Shown): string[] {
  * undefined if the line is itself a setting. The replacement keeps as much as it can: the other
  * nodes of a list, a step that is skipped while it is impossible, or at least a comment.
  */
-export function repaired(line: string, removed: string, others: string[]): string | undefined {
-  if (!line || /^(#|(protocol|control|each|case|acceptors|servers)\b)/.test(line))
-    return undefined;
-  const words = wordsOf(line).flatMap(expanded);
-  const at = words.indexOf(removed);
+export function repaired(s: Statement, removed: string): string | undefined {
+  const settings = ["protocol", "control", "each", "case", "acceptors", "servers"];
+  if (!s.text || settings.includes(s.keyword)) return undefined;
+  const comment = `# ${s.source}`;
+  if (s.kind === "setup") return withoutNode(s, removed, [s.nodes, s.to]) ?? comment;
   // An expectation about fewer nodes would be a different expectation.
-  if (words.includes("expect")) return `# ${line}`;
-  if (at >= 0) {
-    const inList = [words[at - 1], words[at + 1]].some((word) => others.includes(word!));
-    return inList ? withWords(line, words.toSpliced(at, 1)) : `# ${line}`;
-  }
-  // `try` follows the prefix of a step, and only the core knows where a condition ends.
-  const [, prefix = "", step = ""] = /^(at event \S+ |at \S+ |after \S+ |)(.*)/.exec(line)!;
-  return /^(try|when|whenever|explore) /.test(step) ? `# ${line}` : `${prefix}try ${step}`;
+  if (s.kind !== "step") return comment;
+  if (s.words.includes(removed))
+    return withoutNode(s, removed, s.sides ?? [s.nodes, s.to]) ?? comment;
+  return s.isOptional ? comment : reworded(s, [s.prefix, "try", actionOf(s)].filter(Boolean));
+}
+
+/** Takes a node out of a line, unless one of the line's lists would be left empty. */
+function withoutNode(s: Statement, node: string, lists: string[][]): string | undefined {
+  const affected = lists.filter((list) => list.includes(node));
+  if (!affected.length || affected.some((list) => list.length === 1)) return undefined;
+  const words = s.words.filter((word) => word !== node);
+  return words.length < s.words.length ? reworded(s, words) : undefined;
 }
 
 /** Returns the names of the nodes that vote. */
-export function acceptorsOf(shown: Shown): string[] {
-  return VOTERS.flatMap((role) => declared(shown.text.split("\n"), shown.case, role));
+function acceptorsOf(shown: Shown): string[] {
+  return VOTERS.flatMap((role) => declared(shown, role));
 }
 
 /**
@@ -187,12 +191,12 @@ export function acceptorsOf(shown: Shown): string[] {
  */
 export function withoutDescription(text: string, original: string): string {
   const theirs = new Set(original.split("\n"));
-  const describes = /^(about|note|expect|open here)\b/;
-  return text
-    .split("\n")
-    .filter((line) => !(theirs.has(line) && describes.test(line)))
-    .join("\n")
-    .replace(/^title .*/m, "title The same steps, with other settings");
+  const describes = (s: Statement) => ["about", "note", "expect", "open"].includes(s.keyword);
+  const [title] = withKeyword(text, "title");
+  return edited(text, (s) => {
+    if (s.line === title?.line) return "title The same steps, with other settings";
+    return theirs.has(s.source) && describes(s) ? [] : undefined;
+  });
 }
 
 export const MAX_PROPOSERS = 3;
@@ -204,7 +208,7 @@ const ABOUT_CRASHES = ["disk", "recall", "echo", "answers", "wiped"];
  * The options that the search leaves out. It numbers the ballots itself, and has no nodes that are
  * only learners.
  */
-const UNSEARCHED = /^(numbers=(plain|karp|modular)|learn=acceptors)$/;
+const UNSEARCHED = ["numbers=plain", "numbers=karp", "numbers=modular", "learn=acceptors"];
 
 /**
  * Returns the number of proposers in the search. It needs at least one. Beyond the three that the
@@ -214,13 +218,30 @@ export function searchedProposers(proposers: number): number {
   return Math.min(Math.max(proposers, 1), MAX_PROPOSERS);
 }
 
-/** Returns a scenario that tries every order of events under the given settings of Paxos. */
-export function searchScenario({ protocol, options, proposers, sizes }: Settings): string {
-  const words = Object.entries(options)
-    .map((option) => option.join("="))
-    .filter((word) => !UNSEARCHED.test(word));
+/** The size of a search: whether a node may crash, and the only property to check, or "". */
+interface Scope {
+  crash: boolean;
+  property: string;
+}
+
+export function searchScope({ options, sizes }: Settings): Scope {
   const many = sizes!.acceptors > FEW_ACCEPTORS;
-  const crash = !many || ABOUT_CRASHES.some((o) => o in options);
+  const changesOnlyQuorums = searchedOptions(options).every(([name]) => name.endsWith("quorum"));
+  // Wrong quorums break this property first, and a search for one property is much faster.
+  const property = many && changesOnlyQuorums ? "safe-proposal" : "";
+  return { crash: !many || needsCrash(options), property };
+}
+
+const needsCrash = (options: Options): boolean => ABOUT_CRASHES.some((o) => o in options);
+
+function searchedOptions(options: Options): [string, string][] {
+  return Object.entries(options).filter((option) => !UNSEARCHED.includes(option.join("=")));
+}
+
+/** Returns a scenario that tries every order of events under the given settings of Paxos. */
+export function searchScenario(settings: Settings, scope = searchScope(settings)): string {
+  const { protocol, options, proposers, sizes } = settings;
+  const words = searchedOptions(options).map((option) => option.join("="));
   const names = (prefix: string, length: number): string =>
     Array.from({ length }, (_, i) => `${prefix}${i + 1}`).join(" ");
   const lines = [
@@ -228,20 +249,19 @@ export function searchScenario({ protocol, options, proposers, sizes }: Settings
     ["protocol", protocol, ...words].join(" "),
     `proposers ${names("P", searchedProposers(proposers))}`,
     `acceptors ${names("A", sizes!.acceptors)}`,
-    `explore numbers 1..2 values red blue${crash ? " crashes 1" : ""}`,
+    `explore numbers 1..2 values red blue${scope.crash ? " crashes 1" : ""}`,
   ];
-  // Wrong quorums break this property first, and a search for one property is much faster.
-  if (many && words.every((word) => word.includes("quorum=")))
-    lines.push("expect safe safe-proposal");
+  if (scope.property) lines.push(`expect safe ${scope.property}`);
   return `${lines.join("\n")}\n`;
 }
 
 /** Like `searchScenario`, but the search goes past other violations until two values are chosen. */
 export function twoValuesScenario(settings: Settings): string {
-  const search = searchScenario(settings).replace(/^expect .*\n/m, "");
   // This search is deeper, and a needless crash would make it several times larger.
-  const crash = ABOUT_CRASHES.some((o) => o in settings.options);
-  return `${crash ? search : search.replace(" crashes 1", "")}expect safe chosen-once\n`;
+  return searchScenario(settings, {
+    crash: needsCrash(settings.options),
+    property: "chosen-once",
+  });
 }
 
 /** Whether a text is exactly the search of its own settings. */
@@ -250,36 +270,23 @@ export function isSearchScenario(shown: Shown): boolean {
   return settings.sizes !== undefined && searchScenario(settings) === shown.text;
 }
 
-/** Returns the index of the line that selects the protocol of the shown run, or -1. */
-function protocolLine(lines: string[], shown: Shown): number {
-  if (shown.control < 0) return lastLine(lines, shown.case, "protocol");
-  return linesOfCase(lines, shown.case, "control")[shown.control] ?? -1;
+/** Returns the line that selects the protocol of the shown run. */
+export function protocolLine({ text, case: chosen, control }: Shown): Statement | undefined {
+  if (control < 0) return settingOf(text, "protocol", chosen);
+  return withKeyword(text, "control", chosen)[control];
 }
 
-function declared(lines: string[], chosen: number, role: string): string[] {
-  return wordsOf(lines[lastLine(lines, chosen, `${role}s`)])
-    .slice(1)
-    .flatMap(expanded);
+function roleLine(shown: Shown, role: string): Statement | undefined {
+  return settingOf(shown.text, `${role}s`, shown.case);
 }
 
-/** Expands a range of names, such as A1..A3 or S01..S12. */
-function expanded(word: string): string[] {
-  const [, prefix, from = "", to = ""] = /^(\S*?)(\d{1,3})\.\.\1(\d{1,3})$/.exec(word) ?? [];
-  if (prefix === undefined) return [word];
-  const digits = from.length === to.length ? from.length : 0;
-  return Array.from(
-    { length: Number(to) - Number(from) + 1 },
-    (_, i) => prefix + String(Number(from) + i).padStart(digits, "0"),
-  );
+function declared(shown: Shown, role: string): string[] {
+  return roleLine(shown, role)?.nodes ?? [];
 }
 
-const COMMENT = / # .*/;
-
-function wordsOf(line = ""): string[] {
-  return line.replace(COMMENT, "").split(" ");
-}
-
-/** Replaces the words of a line, and keeps its comment. */
-function withWords(line: string, words: string[]): string {
-  return words.join(" ") + (COMMENT.exec(line)?.[0] ?? "");
+function withWords(text: string, line: Statement, words: string[]): string {
+  return text
+    .split("\n")
+    .with(line.line - 1, reworded(line, words))
+    .join("\n");
 }

@@ -1,9 +1,12 @@
 // In a run by hand with slow disks, a write becomes durable only through a `sync` step.
 
 import { Kind } from "../engine/core.gen";
+import { edited, type Statement, statementsOf, withKeyword, without } from "../engine/statements";
 import type { Trace } from "./trace";
 
-export const hasSlowDisks = (text: string): boolean => /^disk sync /m.test(text);
+const slowsDisks = (s: Statement): boolean => s.kind === "setup" && s.keyword === "disk";
+
+export const hasSlowDisks = (text: string): boolean => statementsOf(text).some(slowsDisks);
 
 /** Returns the nodes that have a pending write at the end of a run. */
 export function unsyncedNodes(trace: Trace): number[] {
@@ -16,7 +19,8 @@ export function unsyncedNodes(trace: Trace): number[] {
   return [...nodes].sort((a, b) => a - b);
 }
 
-const repliesEarly = (text: string): boolean => /^protocol .*\banswers=early/m.test(text);
+const repliesEarly = (text: string): boolean =>
+  withKeyword(text, "protocol").some((s) => s.options.answers === "early");
 
 /**
  * Makes the disks slow if a change has set answers=early, which has no effect with instant writes,
@@ -24,10 +28,13 @@ const repliesEarly = (text: string): boolean => /^protocol .*\banswers=early/m.t
  */
 export function withMatchingDisks(before: string, text: string): string {
   if (repliesEarly(before) === repliesEarly(text)) return text;
-  if (!repliesEarly(text)) return text.replace(/^(disk |try )?sync\b.*\n/gm, "");
+  if (!repliesEarly(text))
+    return without(text, (s) => slowsDisks(s) || (s.keyword === "sync" && !s.when));
   if (hasSlowDisks(text)) return text;
-  // A prepare waits until its ballot is stored, and the later steps need that message.
-  return text
-    .replace(/^schedule /m, "disk sync 1ms\n$&")
-    .replace(/^(try )?(\S+) proposes .*/gm, "$&\n$1sync $2");
+  return edited(text, (s) => {
+    if (s.keyword === "schedule") return ["disk sync 1ms", s.source];
+    if (s.keyword !== "proposes" || s.when) return undefined;
+    // A prepare waits until its ballot is stored, and the later steps need that message.
+    return [s.source, `${s.isOptional ? "try " : ""}sync ${s.nodes.join(" ")}`];
+  });
 }

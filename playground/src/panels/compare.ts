@@ -5,6 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Cores } from "../engine/cores";
 import type { View } from "../engine/link";
+import { statementOf } from "../engine/statements";
 import { withFullStop } from "../model/narration";
 import type { Trace } from "../model/trace";
 import { entryOf, textOf } from "../state/catalog";
@@ -187,7 +188,7 @@ function others(store: Store): Other[] {
  * protocol variant.
  */
 function describeControl(control: string): string {
-  return `the same steps with ${control.replace(/^control /, "")}`;
+  return `the same steps with ${statementOf(control).args.join(" ")}`;
 }
 
 /** The Compare button, which opens a menu of the runs to compare with. */

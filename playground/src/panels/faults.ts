@@ -3,7 +3,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { type Draft, deliversManually, formatDuration, sides } from "../diagram/draft";
+import { type Draft, formatDuration, sides } from "../diagram/draft";
 import { Deed } from "../engine/core.gen";
 import { Links } from "../model/links";
 import { MENU_ENTRIES } from "../model/menu-entries";
@@ -86,7 +86,9 @@ export function linkItems(app: App, send: number, when: number): Items {
   const message = trace.message(send);
   const write = (statement: string) => () => void app.session.write(statement, when);
   const later = (): void => void app.session.act(Deed.Delay, when, message, " by 10ms");
-  const items: Items = deliversManually(app.run.state.text) ? [] : [["Delay by 10 ms", later]];
+  // In a run by hand, a delay has no effect.
+  const items: Items =
+    app.run.state.describe?.schedule === "by-hand" ? [] : [["Delay by 10 ms", later]];
   if (from === to) return items;
   const links = new Links(trace, when);
   // Cutting a direction that is already cut is an error in a scenario.

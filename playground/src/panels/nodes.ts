@@ -5,6 +5,7 @@ import { live } from "lit-html/directives/live.js";
 import type { App } from "../app";
 import { PHONE_WIDTH } from "../diagram/diagram";
 import type { Cores } from "../engine/cores";
+import { isMove, statementsOf } from "../engine/statements";
 import { addableRoles, addNode } from "../model/add-node";
 import { isSearchAlone } from "./search-results";
 
@@ -84,7 +85,7 @@ async function tryToAdd(app: App, cores: Cores, role: string): Promise<void> {
     .finally(() => trial.close());
   if (errors[0]) throw new Error(errors[0].text);
   if (session.text !== before) throw new Error("the scenario changed in the meantime");
-  const caveat = /^at event /m.test(text)
+  const caveat = statementsOf(text).some(isMove)
     ? " Steps that start with “at event” may now happen at a different moment."
     : "";
   await session.rewrite(text, `${role} ${name}`, `Added ${role} ${name}.${caveat}`);

@@ -7,7 +7,7 @@ import { statesOf } from "../engine/verdict";
 import { fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
 import type { KnownMistake } from "../model/mistakes";
 import { changedRules } from "../model/rule-changes";
-import { type Settings, searchedProposers, searchScenario } from "../model/settings";
+import { type Settings, searchedProposers, searchScope } from "../model/settings";
 import type { Inquiry } from "../state/settings-search";
 import { icon } from "../ui/icons";
 import {
@@ -89,10 +89,9 @@ export function describeSettings(app: SettingsApp): string {
 
 function bounds(app: SettingsApp, x: Exploration | undefined): TemplateResult {
   const { settings } = app.experiment.current!;
-  const crash = searchScenario(settings).includes(" crashes ");
+  const { crash, property: onlyProperty } = searchScope(settings);
   // The core chooses the faults of the disks, so only the search itself can name them.
   const disks = (x?.bounds ?? []).filter(([subject]) => /^(writes|a restart)$/.test(subject));
-  const onlyProperty = searchScenario(settings).includes("expect safe ");
   return html`<dl>
       <dt>Settings</dt>
       <dd>${describeSettings(app)}</dd>

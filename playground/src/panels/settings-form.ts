@@ -5,6 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { ProtocolOption } from "../engine/abi";
+import { statementOf } from "../engine/statements";
 import {
   MAIN_RULES,
   mainRules,
@@ -243,7 +244,8 @@ function optionList(app: SettingsApp, settings: Settings, o: ProtocolOption): Te
 /** Returns the scenario's `control` lines, which repeat its steps under another protocol. */
 function variantsOf(app: SettingsApp): string[] {
   const { parsed, case: chosen } = app.run.state;
-  return parsed?.cases?.[chosen]?.controls ?? [];
+  const controls = parsed?.cases?.[chosen]?.controls ?? [];
+  return controls.map((line) => statementOf(line).args.join(" "));
 }
 
 function variantList(app: SettingsApp): TemplateResult | typeof nothing {
@@ -259,7 +261,7 @@ function variantList(app: SettingsApp): TemplateResult | typeof nothing {
             name="variant"
             .checked=${live(app.run.state.control === i - 1)}
             @change=${() => void app.session.choose({ control: i - 1 })}
-          />${variant.replace(/^control /, "")}</label
+          />${variant}</label
         >`,
     )}
   </div>`;

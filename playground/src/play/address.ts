@@ -3,6 +3,7 @@
 import type { Core } from "../engine/core";
 import { decode, encode, isCanonical, withChecksum } from "../engine/link";
 import { addressOf } from "../engine/site";
+import { loadParser } from "../engine/statements";
 import { saveUnwritten, takeUnwritten } from "../state/pending-text";
 import { PLAY } from "../state/screens";
 import type { LiveRun } from "./live-run";
@@ -48,6 +49,7 @@ export class Address {
     const { unwritten } = this;
     this.isForeign = unwritten?.isForeign ?? history.state !== OWN;
     const link = unwritten ?? (await decode(await this.repaired(location.hash)));
+    await loadParser(this.core);
     const { script, end } = Script.read(link.text);
     try {
       await this.run.open(script, end, link.at === undefined ? undefined : Math.max(link.at, 0));

@@ -436,8 +436,7 @@ export class Controller {
     if (this.pointing) return POINTING_SPEED;
     const { at, script } = this.run;
     const isRepairing = script.actions.some(
-      (action) =>
-        at >= action.at && at < action.at + REPAIR_MS && action.step.startsWith("disk "),
+      (action) => at >= action.at && at < action.at + REPAIR_MS && action.keyword === "disk",
     );
     return this.speed * (isRepairing ? REPAIR_SPEED : 1);
   }

@@ -110,7 +110,7 @@ export function stopMajority(frame: Frame): Hint {
 }
 
 export function dropMessage(frame: Frame, script: Script): Hint {
-  if (!frame.stalled && script.lastStep("lose ", frame.at))
+  if (!frame.stalled && script.lastStep("lose", frame.at))
     return { text: "You dropped it. Now watch the log grow anyway." };
   return (
     unstall(frame) ?? {

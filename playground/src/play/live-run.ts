@@ -7,6 +7,7 @@
 import type { Core } from "../engine/core";
 import { Deed } from "../engine/core.gen";
 import type { Finding, Frame } from "../engine/frame";
+import { loadParser, statementOf } from "../engine/statements";
 import type { Plan } from "./actions";
 import { Script } from "./script";
 
@@ -111,12 +112,12 @@ export class LiveRun {
   /** Returns the words that identify a message in a scenario step, or "" if it is not in flight. */
   async selector(frame: Frame, message: number): Promise<string> {
     const step = await this.core.statement(Deed.Lose, frame.events - 1, message);
-    return step.replace(/^lose /, "");
+    return statementOf(step).args.join(" ");
   }
 
   /** Runs a script up to time `end`. */
   private async replay(script: Script, end: number): Promise<void> {
-    await this.core.live("openLive", script.text());
+    await Promise.all([loadParser(this.core), this.core.live("openLive", script.text())]);
     this.script = script;
     this.end = 0;
     this.over = false;

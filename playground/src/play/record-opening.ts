@@ -4,11 +4,13 @@
 import type { Core } from "../engine/core";
 import { Instance } from "../engine/instance";
 import { type LiveOperations, liveOperations } from "../engine/live";
+import { useParser } from "../engine/statements";
 import { LiveRun } from "./live-run";
 
 /** Returns the first frame of a new cluster as JSON. `program` is the content of synod.wasm. */
 export async function recordOpening(program: BufferSource): Promise<string> {
   const instance = await Instance.start(await WebAssembly.compile(program));
+  useParser(instance);
   const live = async (name: keyof LiveOperations, ...args: unknown[]): Promise<unknown> =>
     Reflect.apply(liveOperations[name], undefined, [instance, ...args]);
   // Opening a short run needs nothing else from a core.

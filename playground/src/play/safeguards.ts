@@ -1,6 +1,7 @@
 // The safeguards that a challenge takes away. Each changes only the simulated environment of the
 // replica, through ordinary lines of the scenario.
 
+import { edited, type Statement } from "../engine/statements";
 import type { Script } from "./script";
 
 export interface Safeguard {
@@ -42,8 +43,9 @@ export const restoredIn = ({ title }: Script) =>
 
 /** Returns a script with the same actions at the same times, and with the safeguard in place. */
 export function restored({ name, text }: Safeguard, broken: Script): Script {
-  return broken
-    .edited((old) => (text ? old.replace(text[1], text[0]) : old))
-    .edited((old) => old.replace(/\nat \d+ms try clock .*/g, ""))
-    .titled(restoredTitle(name));
+  const restore = (s: Statement) => {
+    if (s.keyword === "title") return `title ${restoredTitle(name)}`;
+    return s.keyword === "clock" && s.isOptional ? [] : undefined;
+  };
+  return broken.edited((old) => edited(text ? old.replace(text[1], text[0]) : old, restore));
 }

@@ -1,5 +1,12 @@
 // The scenario behind Play: a fixed beginning, and one line for each action of the visitor.
 
+import {
+  actionOf,
+  type Statement,
+  settingOf,
+  statementOf,
+  statementsOf,
+} from "../engine/statements";
 import beginning from "./cluster.synod";
 
 /** The name of the client that sends the visitor's requests. */
@@ -11,39 +18,51 @@ const FOREVER = 1e9;
 /** The maximum length of the text, a little below the scenario language's limit of 64 KiB. */
 const MAX_LENGTH = 65_000;
 
-const UNTIL = /^until (\d+)(m?s)$/;
-const ACTION = /^at (\d+)ms try (.*)/;
+/** A step of the visitor. */
+export interface Action extends Statement {
+  /** Its time in milliseconds. */
+  at: number;
+  /** Its text, without the time and `try`. */
+  step: string;
+}
+
+/** Returns a line as an action if it is one, and otherwise as it was written. */
+function lineOf(s: Statement): Action | string {
+  if (s.when !== "at" || !s.isOptional) return s.source;
+  return { ...s, at: s.time / 1000, step: actionOf(s).slice("try ".length) };
+}
 
 export class Script {
-  readonly title: string | undefined;
-  /** The visitor's steps, with their times in milliseconds. */
-  readonly actions: { at: number; step: string }[];
+  readonly actions: Action[];
+  /** The other lines. They are parsed when they are needed, because the core may not be there yet. */
+  private setup: string;
 
-  private constructor(private lines: string[]) {
-    this.title = lines.find((line) => line.startsWith("title "))?.slice("title ".length);
-    this.actions = lines.flatMap((line) => {
-      const [, at, step] = ACTION.exec(line) ?? [];
-      return step ? [{ at: Number(at), step }] : [];
-    });
+  private constructor(private lines: (Action | string)[]) {
+    this.actions = lines.filter((line) => typeof line !== "string");
+    this.setup = lines.filter((line) => typeof line === "string").join("\n");
   }
 
-  /** Returns the script of a new cluster. */
-  static fresh(): Script {
-    return new Script(beginning.split("\n").filter((line) => /^\w/.test(line)));
+  /** Returns the script of a new cluster. It can be called before the core has loaded. */
+  static fresh(title?: string): Script {
+    const lines = beginning.split("\n").filter((line) => line && line[0] !== "#");
+    return new Script(title ? lines.with(0, `title ${title}`) : lines);
   }
 
   /** Parses the scenario text of a link. Returns its script and its end time in milliseconds. */
   static read(text: string): { script: Script; end: number } {
-    const lines = text.trimEnd().split("\n");
-    const [, amount = 1, unit] = lines.map((line) => UNTIL.exec(line)).find(Boolean) ?? [];
-    const end = Math.min(Number(amount) * (unit === "s" ? 1000 : 1), FOREVER);
-    return { script: new Script(lines.filter((line) => !UNTIL.test(line))), end };
+    const all = statementsOf(text.trimEnd());
+    const until = all.find((s) => s.keyword === "until");
+    const end = Math.min(Math.ceil((until?.time || 1) / 1000), FOREVER);
+    return { script: new Script(all.filter((s) => s.keyword !== "until").map(lineOf)), end };
+  }
+
+  get title(): string | undefined {
+    return settingOf(this.setup, "title")?.args[0];
   }
 
   /** The names of the servers that are not members at first. */
   get spares(): string[] {
-    const [, ...names] = this.lines.find((line) => line.startsWith("spares "))?.split(" ") ?? [];
-    return names;
+    return settingOf(this.setup, "spares")?.nodes ?? [];
   }
 
   /** Whether the text is too long for a scenario. */
@@ -53,35 +72,32 @@ export class Script {
 
   /** Whether a server can start from a damaged disk. It cannot in the runs of older links. */
   get survivesDamage(): boolean {
-    const protocol = this.lines.find((line) => line.startsWith("protocol ")) ?? "";
-    const damage = / damage=(\w+)/.exec(protocol)?.[1];
-    return damage ? damage !== "stop" : !protocol.includes(" defaults=0.12");
+    const { damage, defaults } = settingOf(this.setup, "protocol")?.options ?? {};
+    return damage ? damage !== "stop" : defaults !== "0.12";
   }
 
   /** Returns the script with its text changed. */
   edited(edit: (text: string) => string): Script {
-    return new Script(edit(this.lines.join("\n")).split("\n"));
+    return new Script(statementsOf(edit(this.source)).map(lineOf));
   }
 
-  titled(title: string): Script {
-    return this.edited((text) => text.replace(/^title .*/m, `title ${title}`));
+  private get source(): string {
+    return this.lines.map((line) => (typeof line === "string" ? line : line.source)).join("\n");
   }
 
   /** Returns the scenario of a run that ends at a time in milliseconds. */
   text(end = FOREVER): string {
-    return `${this.lines.join("\n")}\nuntil ${end}ms\n`;
+    return `${this.source}\nuntil ${end}ms\n`;
   }
 
-  /** Returns the visitor's last step before a time that begins with the given words. */
-  lastStep(words: string, time: number): string | undefined {
-    return this.actions.filter(({ at, step }) => at < time && step.startsWith(words)).at(-1)
-      ?.step;
+  /** Returns the visitor's last step with a keyword before a time. */
+  lastStep(keyword: string, time: number): Action | undefined {
+    return this.actions.findLast((action) => action.at < time && action.keyword === keyword);
   }
 
   /** Returns the script without the actions at and after a time. */
   before(time: number): Script {
-    const timeOf = (line: string) => Number(/^at (\d+)ms /.exec(line)?.[1] ?? -1);
-    return new Script(this.lines.filter((line) => timeOf(line) < time));
+    return new Script(this.lines.filter((line) => typeof line === "string" || line.at < time));
   }
 
   /**
@@ -89,6 +105,7 @@ export class Script {
    * has no effect is not an error.
    */
   with(time: number, steps: string[]): Script {
-    return new Script([...this.lines, ...steps.map((step) => `at ${time}ms try ${step}`)]);
+    const added = steps.map((step) => lineOf(statementOf(`at ${time}ms try ${step}`)));
+    return new Script([...this.lines, ...added]);
   }
 }

@@ -30,17 +30,15 @@ export interface Step {
   prepare?(text: string): string;
 }
 
-/** Makes the App client stop after three writes. `more` is the rest of the scenario. */
+/** Makes the App client, which has the last line, stop after three writes. `more` follows them. */
 const withQuietApp = (text: string, ...more: string[]) =>
-  text.replace(
-    /^App sends .*/m,
-    [
-      "at 3s App sends put(x,1) to S1",
-      "at 6s App sends put(y,2) to S1",
-      "at 9s App sends put(z,3) to S1",
-      ...more,
-    ].join("\n"),
-  );
+  [
+    ...text.split("\n").slice(0, -1),
+    "at 3s App sends put(x,1) to S1",
+    "at 6s App sends put(y,2) to S1",
+    "at 9s App sends put(z,3) to S1",
+    ...more,
+  ].join("\n");
 
 export const steps: Step[] = [
   {
@@ -147,8 +145,7 @@ export function stepOf({ title }: Script): Step {
 export function scriptOf(step: Step): Script {
   if (step === steps[0]) return Script.fresh();
   const { prepare, lacks } = step;
-  const script = Script.fresh().titled(scenarioTitle(step));
-  return script.edited((beginning) => {
+  return Script.fresh(scenarioTitle(step)).edited((beginning) => {
     const text = prepare?.(beginning) ?? beginning;
     if (!lacks) return text;
     // By default, a read counts as stale if its server has missed a write to any key. A visitor

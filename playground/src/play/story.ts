@@ -2,7 +2,7 @@
 
 import type { Script } from "./script";
 
-type Actions = Script["actions"];
+type Actions = { at: number; step: string }[];
 
 const MAX_PHRASES = 6;
 

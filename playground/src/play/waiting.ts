@@ -6,7 +6,7 @@ import type { Script } from "./script";
 
 /** Returns the members that the visitor last asked for, unless the cluster has them by now. */
 export function wantedMembers(frame: Frame, script: Script): FrameNode[] | undefined {
-  const names = script.lastStep("members ", frame.at)?.split(" ");
+  const names = script.lastStep("members", frame.at)?.nodes;
   const wanted = servers(frame).filter((node) => names?.includes(node.name));
   const differs = servers(frame).some((node) => Boolean(node.member) !== wanted.includes(node));
   return wanted.length && differs ? wanted : undefined;

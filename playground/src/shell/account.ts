@@ -4,6 +4,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { guard } from "lit-html/directives/guard.js";
 import type { App } from "../app";
+import { withKeyword } from "../engine/statements";
 import { broadcastAt } from "../model/broadcast";
 import { deviations, rulesTitle } from "../model/deviations";
 import { isFromSearch, VARIED_FAILURE_TITLE } from "../model/failure";
@@ -229,7 +230,9 @@ export function aboutOriginal(app: App): Part {
       : nothing;
   return html`<details class="original">
     <summary>What happens in the original, ${original.id}?</summary>
-    <p><b>${original.title}.</b> ${proseOf(original.text.split("\ncase ")[0]!, "about")}</p>
+    <p><b>${original.title}.</b> ${withKeyword(original.text, "about", -1)
+      .flatMap((s) => s.args)
+      .join(" ")}</p>
   </details>`;
 }
 

@@ -1,5 +1,6 @@
 // Says in words how a run differs from the library scenario that it was made from.
 
+import { isMove, statementOf } from "../engine/statements";
 import { compare } from "../learn/scenario-diff";
 import { endOfChange } from "../model/links";
 import { withFullStop } from "../model/narration";
@@ -19,7 +20,7 @@ const FATES: Record<string, string> = {
 /** Returns one sentence for each change. Lines of the scenario are quoted in backticks. */
 export function changesFrom(original: string, run: Run): string[] {
   const { added, removed } = compare(stepsOf(original), stepsOf(run.state.text));
-  const keyword = (line: string) => line.split(" ")[0];
+  const keyword = (line: string) => statementOf(line).keyword;
   const changes = added.map((line, i) => {
     const replaced = isAction(line)
       ? -1
@@ -33,7 +34,7 @@ export function changesFrom(original: string, run: Run): string[] {
   return [...shown, `There are ${changes.length - shown.length} more changes.`];
 }
 
-const isAction = (line: string): boolean => line.startsWith("at event ");
+const isAction = (line: string): boolean => isMove(statementOf(line));
 
 /** Describes a line that a click has added, by what it caused. It returns "" for other lines. */
 function action(run: Run, line: string): string {
@@ -41,10 +42,11 @@ function action(run: Run, line: string): string {
   const { trace } = narrator;
   const i = isAction(line) ? firstEventOf(run.state, line, 0) : -1;
   if (i < 0) return "";
-  const fate = FATES[line.split(" ")[3]!];
+  const { keyword, message, nodes, to: receivers } = statementOf(line);
+  const fate = FATES[keyword];
   if (!fate) return withFullStop(narrator.sentence(endOfChange(trace, i)));
   // A line that someone typed may select many messages.
-  if (!/ #\d+ \S+ -> \S+( until \S+)?$/.test(line)) return "";
+  if (!message?.number || nodes.length !== 1 || receivers.length !== 1) return "";
   const [from, to] = [narrator.node(trace.from(i)), narrator.node(trace.to(i))];
   return `The message ${narrator.label(i)} from ${from} to ${to} is ${fate}.`;
 }

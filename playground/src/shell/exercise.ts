@@ -3,6 +3,7 @@
 
 import type { App } from "../app";
 import type { Expectation } from "../engine/abi";
+import { hasKeyword, statementOf, withKeyword } from "../engine/statements";
 import { endOfSteps, hasAnswer, wipesDisk } from "../model/answer";
 import { forbidsWipes } from "../model/deviations";
 import { isFromSearch } from "../model/failure";
@@ -13,7 +14,7 @@ import { lessonOriginal } from "../state/lesson-variation";
 /** Whether the page to read shows a single run by hand, which is not from the library. */
 export function isPlainRunByHand({ run, store }: App): boolean {
   const { describe, text } = run.state;
-  const hasOtherRuns = /^(explore|case|control|each|cites) /m.test(text);
+  const hasOtherRuns = hasKeyword(text, "explore", "case", "control", "each", "cites");
   return store.state.reading && describe?.schedule === "by-hand" && !hasOtherRuns;
 }
 
@@ -22,7 +23,9 @@ let opened = { scenario: "", isExercise: false };
 
 export function isExercise(app: App): boolean {
   const { text, verdict, branch } = app.run.state;
-  const expectations = proseOf(text, "expect");
+  const expectations = withKeyword(text, "expect")
+    .map((s) => s.text)
+    .join();
   if (!expectations || !isPlainRunByHand(app)) return false;
 
   // An author who edits the expectations in the Workbench has made another scenario.
@@ -42,10 +45,13 @@ function hasOpenGoal(app: App): boolean {
 /** Whether the run has violated a safety property, so that it fails whatever steps follow. */
 function hasFatalViolation(app: App): boolean {
   const { checks, expectations } = app.run.state.verdict!;
-  const claims = expectations.map(({ text }) => text.replace(/^(at \S+ )?expect (by \S+ )?/, ""));
-  const unmet = claims.filter((_, i) => !expectations[i]!.met);
+  const claimsOf = (e: Expectation) => statementOf(e.text).claims;
+  const unmet = expectations
+    .filter((e) => !e.met)
+    .flatMap(claimsOf)
+    .map((claim) => claim.name);
   // Any expected violation excuses the others, except one of a property that is expected to hold.
-  const isExcused = claims.some((claim) => claim.startsWith("breaks "));
+  const isExcused = expectations.flatMap(claimsOf).some((claim) => claim.kind === "breaks");
   return checks.some(
     ({ name, status }) => status === "breaks" && (!isExcused || unmet.includes(name)),
   );
@@ -55,7 +61,7 @@ function hasFatalViolation(app: App): boolean {
 export function failsBetweenSteps(app: App): boolean {
   const goals = goalsOf(app);
   // The verdict also lists the steps that never ran.
-  const isEarly = (e: Expectation) => e.text.startsWith("expect ") && !goals.includes(e);
+  const isEarly = (e: Expectation) => statementOf(e.text).kind === "expect" && !goals.includes(e);
   return app.run.state.verdict!.expectations.some((e) => !e.met && isEarly(e));
 }
 
@@ -72,7 +78,7 @@ export function hasGeneratedClaims({ run, lessons }: App): boolean {
 /** Returns the expectations that are checked after the last step. */
 export function goalsOf({ run }: App): Expectation[] {
   const { text, verdict } = run.state;
-  const end = endOfSteps(text.split("\n"));
+  const end = endOfSteps(text);
   return verdict?.expectations.filter(({ line }) => line > end) ?? [];
 }
 

@@ -4,6 +4,7 @@
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Expectation } from "../engine/abi";
+import { hasKeyword, statementsOf } from "../engine/statements";
 import type { Failure } from "../model/file-failures";
 import { goalInWords, isAboutManyRuns } from "../model/goals";
 import { hasBallots } from "../model/reasons";
@@ -30,16 +31,15 @@ export function areInherited(app: App): boolean {
 
 /** Whether `synod run` would judge more than the run on screen. The library has its own tests. */
 function hasOtherRuns(app: App): boolean {
-  const { parsed, open } = app.run.state;
+  const { parsed, text, open } = app.run.state;
   if (open || !parsed?.ok) return false;
   const hasControls = parsed.cases.some(({ controls }) => controls.length > 0);
-  return parsed.runs > 1 || hasControls || /^expect in /m.test(parsed.canonical);
+  return parsed.runs > 1 || hasControls || statementsOf(text).some((s) => s.isAboutManyRuns);
 }
 
 /** Whether the other runs stay unchecked, because a hidden search has no progress bar or Stop. */
 function skipsOtherRuns(app: App): boolean {
-  // The canonical text has lowercase keywords and no indentation, however the author wrote it.
-  return hasOtherRuns(app) && /^explore\b/m.test(app.run.state.parsed!.canonical);
+  return hasOtherRuns(app) && hasKeyword(app.run.state.text, "explore");
 }
 
 /** Returns the expectations that the run on screen does not meet. */

@@ -2,6 +2,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { type Statement, statementsOf } from "../engine/statements";
 import { hasBallots } from "../model/reasons";
 import { ballotBoard } from "../panels/ballots";
 import { isSearchAlone } from "../panels/search-results";
@@ -34,7 +35,9 @@ export function wordedRows(app: App): string[] | undefined {
 /** Unless a rule about disks is off, they only repeat the state, and take the messages' space. */
 export function hidesDisks(app: App): boolean {
   if (!isOpenEnded(app) || !looksLikeLesson(app)) return false;
-  return !/\bdisk[ =]|\b(recall|answers)=/.test(app.run.state.text);
+  const isAboutDisks = ({ keyword, options }: Statement) =>
+    keyword === "disk" || ["disk", "recall", "answers"].some((name) => name in options);
+  return !statementsOf(app.run.state.text).some(isAboutDisks);
 }
 
 export function ballotPanel(app: App): TemplateResult | typeof nothing {

@@ -3,6 +3,7 @@
 
 import type { App } from "../app";
 import { Deed } from "../engine/core.gen";
+import { hasKeyword, statementOf } from "../engine/statements";
 import type { GameApp } from "../learn/game";
 import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
@@ -21,7 +22,7 @@ export function isNewRun({ run }: App): boolean {
 
 /** Whether anyone may continue the run, because it claims nothing or is an exercise. */
 export function isOpenEnded(app: App): boolean {
-  const claims = /^expect /m.test(withoutFinding(app.run.state.text));
+  const claims = hasKeyword(withoutFinding(app.run.state.text), "expect");
   return claims ? isExercise(app) : isPlainRunByHand(app);
 }
 
@@ -206,10 +207,8 @@ export function delayBy(app: App, message: number, ms: number): void {
     const event = momentFor(app, message);
     const due = trace.at(Math.max(event, messageEvents(trace, message).ended));
     const hold = await app.core.statement(Deed.Hold, event, message);
-    const step = hold.replace(
-      /^hold (.*)/,
-      `hold every $1 until ${Math.ceil(due / 1000) + ms}ms`,
-    );
+    const selector = statementOf(hold).args.join(" ");
+    const step = hold && `hold every ${selector} until ${Math.ceil(due / 1000) + ms}ms`;
     await add(app, step, event, await withoutDelivery(app.run.state, app.core, message));
   });
 }

@@ -2,7 +2,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { lastLine } from "../model/add-node";
+import { withKeyword } from "../engine/statements";
 import { type Group, type Message, waitingGroups } from "../model/deliveries";
 import { condition } from "../model/navigation";
 import { listOf } from "../model/reasons";
@@ -101,7 +101,7 @@ export function resumeButtons(app: SettingsApp): TemplateResult | typeof nothing
 /** A library scenario can be continued too, if it answers the visitor's "Can this go wrong?". */
 function canTakeOver(app: SettingsApp): boolean {
   const { describe, text, control, case: chosen } = app.run.state;
-  const hasVariables = lastLine(text.split("\n"), chosen, "each") >= 0;
+  const hasVariables = withKeyword(text, "each", chosen).length > 0;
   const isPlain = describe?.schedule === "by-hand" && control < 0 && !hasVariables;
   return isPlain && (isOpenEnded(app) || app.counterexamples.askedFrom !== undefined);
 }

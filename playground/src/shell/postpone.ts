@@ -3,6 +3,7 @@
 
 import type { Core } from "../engine/core";
 import { Deed, Kind } from "../engine/core.gen";
+import { edited, isMove, type Statement, statementsOf } from "../engine/statements";
 import { endOfStep, messageEvents, startOfStep } from "../model/navigation";
 import { joinDeliveries } from "../model/script-edits";
 import type { Trace } from "../model/trace";
@@ -16,15 +17,10 @@ export async function withoutDelivery(
 ): Promise<string> {
   const { ended } = messageEvents(trace, message);
   if (ended < 0) return text;
-  const [lines, at] = [text.split("\n"), trace.line(ended) - 1];
-  const steps = await narrowedStep(
-    lines[at] ?? "",
-    trace,
-    core,
-    ended,
-    (i) => trace.message(i) !== message,
-  );
-  return steps ? lines.toSpliced(at, 1, ...steps).join("\n") : text;
+  const step = statementsOf(text)[trace.line(ended) - 1];
+  const steps =
+    step && (await narrowedStep(step, trace, core, ended, (i) => trace.message(i) !== message));
+  return edited(text, (s) => (s.line === step?.line ? steps : undefined));
 }
 
 /**
@@ -32,14 +28,15 @@ export async function withoutDelivery(
  * `keeps` selects. It returns undefined for any other line.
  */
 export async function narrowedStep(
-  line: string,
+  step: Statement,
   trace: Trace,
   core: Pick<Core, "statement">,
   event: number,
   keeps: (arrival: number) => boolean,
 ): Promise<string[] | undefined> {
-  const prefix = /^((?:at event \d+ )?(?:try )?)deliver (?!every )/.exec(line)?.[1];
-  if (prefix === undefined) return undefined;
+  const isDelivery = step.keyword === "deliver" && step.variant !== "every";
+  if (!isDelivery || (step.when && !isMove(step))) return undefined;
+  const prefix = [step.prefix, step.isOptional && "try"].filter(Boolean);
   const kept: Promise<string>[] = [];
   for (let i = startOfStep(trace, event), last = endOfStep(trace, event); i <= last; i++) {
     const arrives = trace.kind(i) === Kind.Deliver || trace.kind(i) === Kind.Lose;
@@ -47,5 +44,7 @@ export async function narrowedStep(
     if (arrives && keeps(i) && trace.from(i) !== trace.to(i))
       kept.push(core.statement(Deed.Deliver, i - 1, trace.message(i)));
   }
-  return joinDeliveries((await Promise.all(kept)).filter(Boolean)).map((step) => prefix + step);
+  return joinDeliveries((await Promise.all(kept)).filter(Boolean)).map((line) =>
+    [...prefix, line].join(" "),
+  );
 }

@@ -7,6 +7,7 @@ import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { Flag, Kind } from "../engine/core.gen";
 import { addressOf } from "../engine/site";
+import { hasKeyword, statementOf, statementsOf } from "../engine/statements";
 import { isGame } from "../learn/game";
 import { hasAnswer, withAnswer } from "../model/answer";
 import { FAILURE_TITLE, worstViolation } from "../model/failure";
@@ -198,7 +199,9 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
   const { branch, case: chosen, trace } = app.run.state;
   const { askedFrom } = app.counterexamples;
   if (askedFrom) {
-    const name = /^explore /m.test(askedFrom.text) ? "Back to the answer" : "Back to your run";
+    const name = hasKeyword(askedFrom.text, "explore")
+      ? "Back to the answer"
+      : "Back to your run";
     return [name, true, () => app.counterexamples.goBack()];
   }
   const dropAnswer = () => shortenAnswer(app, withAnswer(session.text, []));
@@ -224,7 +227,7 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
 function selection(app: App): TemplateResult | typeof nothing {
   const { parsed, case: chosen, control, run } = app.run.state;
   const { controls = [], runs = 1 } = parsed?.cases?.[chosen] ?? {};
-  const variant = controls[control]?.replace(/^control /, "");
+  const variant = statementOf(controls[control] ?? "").args.join(" ");
   if (!variant && runs < 2) return nothing;
   return html`<p class="selection">
     ${runs > 1 ? `This is run ${run + 1} of ${runs}.` : nothing}
@@ -285,10 +288,10 @@ export function fading(app: SettingsApp): Fading | undefined {
 function resultsOfActions(app: App): (send: number) => boolean {
   const { text, trace, layout, open } = app.run.state;
   if (open) return () => false;
-  const lines = text.split("\n");
+  const lines = statementsOf(text);
   return (send) =>
     Boolean(
-      lines[trace.line(send) - 1]?.startsWith("at event ") ||
+      lines[trace.line(send) - 1]?.when === "event" ||
         (layout?.arrowOf(send)?.flags ?? 0) & Flag.Held,
     );
 }

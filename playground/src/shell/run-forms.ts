@@ -4,7 +4,7 @@ import { html, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Describe } from "../engine/abi";
 import { Kind, Note } from "../engine/core.gen";
-import { lastLine } from "../model/add-node";
+import { statementOf, withKeyword } from "../engine/statements";
 import { withoutFinding } from "../model/failure";
 import { isSingleValue } from "../model/reasons";
 import { typedValue, valueWord, withHeading } from "../model/script-edits";
@@ -60,7 +60,8 @@ export function askForValue(app: App, node: number): void {
 
 function namesVariable(app: App, value: string): boolean {
   const { text, case: chosen } = app.run.state;
-  return /\$\{?\p{L}/u.test(value) && lastLine(text.split("\n"), chosen, "each") >= 0;
+  const { hasVariables } = statementOf(`note ${valueWord(value)}`);
+  return hasVariables && withKeyword(text, "each", chosen).length > 0;
 }
 
 /** Says that a text is too long, if it is. The attribute `maxlength` would cut a pasted text. */

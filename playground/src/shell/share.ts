@@ -5,6 +5,7 @@ import { paint } from "../diagram/paint";
 import type { Footage } from "../export/clip";
 import type { Painting } from "../export/png";
 import type { ClusterApp } from "../live/cluster";
+import { protocolLine } from "../model/settings";
 import { hasAccount } from "../model/trace-account";
 import { ROUTINE } from "../panels/causes";
 import type { SettingsApp } from "../panels/settings-form";
@@ -78,11 +79,7 @@ function footage(app: SettingsApp): Footage {
 
 /** Returns the run's protocol with its options, which may switch off one of its rules. */
 function protocolOf(app: App): string | undefined {
-  const { text, parsed, case: chosen, control } = app.run.state;
-  const variant = parsed?.cases?.[chosen]?.controls?.[control];
-  const [common, ...cases] = text.split(/^[ \t]*case\s/m);
-  const line = (part = "") => /^[ \t]*protocol\s+([^#\n]*)/m.exec(part)?.[1]?.trim();
-  return variant?.replace(/^control /, "") ?? line(cases[chosen]) ?? line(common);
+  return protocolLine(app.run.state)?.args.join(" ");
 }
 
 /**

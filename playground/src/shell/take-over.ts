@@ -2,14 +2,11 @@
 
 import type { Core } from "../engine/core";
 import { Deed, Kind } from "../engine/core.gen";
+import { isMove, statementOf, statementsOf } from "../engine/statements";
 import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
-import { isSetup } from "../model/script-edits";
 import type { RunState } from "../state/run";
 import { narrowedStep } from "./postpone";
-
-/** Matches the lines in which the library describes its own run, or chooses its notation. */
-const CLAIM = /^(#|title|about|cites|words|case|note|expect|explore|open)([ =]|$)/;
 
 /**
  * Returns a plain scenario with the steps that have run so far, and without any claim about them.
@@ -20,23 +17,24 @@ export async function stepsSoFar(
   core: Pick<Core, "statement">,
   title = "",
 ): Promise<string> {
-  const lines = text.split("\n");
-  const isAction = (line = "") => line.startsWith("at event ");
+  const lines = statementsOf(text);
   const ran = new Set<number>();
   let last = -1; // the last event of a step in the scenario's sequence
   for (let i = 0; i < position; i++) {
-    ran.add(trace.line(i) - 1);
-    if (trace.line(i) && !isAction(lines[trace.line(i) - 1])) last = i;
+    ran.add(trace.line(i));
+    if (trace.line(i) && !isMove(lines[trace.line(i) - 1]!)) last = i;
   }
-  const current = last < 0 ? -1 : trace.line(last) - 1;
+  const current = last < 0 ? 0 : trace.line(last);
   const kept = title ? [`title ${title}`] : [];
-  for (const [n, line] of linesOfRun(lines, chosen)) {
-    const isHeading = /^(title|about)[ =]/.test(line);
-    const hasRun = isAction(line) ? ran.has(n) : n <= current;
-    if (!(isHeading || isSetup(line) || hasRun) || (title && CLAIM.test(line))) continue;
+  for (const s of lines) {
+    if (s.inControl || (s.case >= 0 && s.case !== chosen)) continue;
+    const hasRun = isMove(s) ? ran.has(s.line) : s.line <= current;
+    // Under a new title, the library's description of its own run would mislead.
+    const isClaim = !s.effect || s.kind === "expect" || s.kind === "explore";
+    if (!(s.kind === "setup" || hasRun) || (title && isClaim)) continue;
     const steps =
-      n === current && (await narrowedStep(line, trace, core, last, (i) => i < position));
-    kept.push(...(steps || [line]));
+      s.line === current && (await narrowedStep(s, trace, core, last, (i) => i < position));
+    kept.push(...(steps || [s.source]));
   }
   // The deliveries of a `run` step belong to no line, and that step cannot stop halfway.
   for (let i = last + 1; i < position; i++) {
@@ -60,16 +58,12 @@ export async function answerSoFar(
   if (last < 0) return withAnswer(text, []);
 
   const current = answer[stepOf(last)]!;
-  const narrowed = await narrowedStep(current, trace, core, last, (i) => i < position);
+  const narrowed = await narrowedStep(
+    statementOf(current),
+    trace,
+    core,
+    last,
+    (i) => i < position,
+  );
   return withAnswer(text, [...answer.slice(0, stepOf(last)), ...(narrowed ?? [current])]);
-}
-
-/** Returns the lines, with their indexes, that belong to neither another case nor a control. */
-function linesOfRun(lines: string[], chosen: number): [number, string][] {
-  let [section, inControl] = [-1, false];
-  return [...lines.entries()].filter(([, line]) => {
-    if (line.startsWith("case ")) [section, inControl] = [section + 1, false];
-    inControl ||= line.startsWith("control ");
-    return !inControl && (section < 0 || section === chosen);
-  });
 }

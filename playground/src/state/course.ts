@@ -98,11 +98,13 @@ export function places(paths: Path[]): Place[] {
 
 /** Returns the page that a scenario belongs to, recognized by its `title` and `about` lines. */
 export function placeOf(paths: Path[], text: string): Place | undefined {
-  const head = /^title[ =].*\nabout .*\n/.exec(text)?.[0];
-  for (const path of head ? paths : []) {
+  // Every page begins with those two lines, so it is recognized before the core has loaded.
+  const [title, about, rest] = text.split("\n", 3);
+  const head = `${title}\n${about}\n`;
+  for (const path of rest === undefined ? [] : paths) {
     const found = place(
       path,
-      path.pages.findIndex((page) => page.run.startsWith(head!)),
+      path.pages.findIndex((page) => page.run.startsWith(head)),
     );
     if (found) return found;
   }

@@ -3,11 +3,11 @@
 
 import type { Exploration, Fault, OptionTable } from "../engine/abi";
 import type { Cores } from "../engine/cores";
+import { statementsOf } from "../engine/statements";
 import { findingOf, isFromSearch } from "../model/failure";
 import type { RuleChange } from "../model/rule-changes";
 import { withActionsInPlace } from "../model/script-edits";
 import {
-  acceptorsOf,
   isSearchScenario,
   MAX_PROPOSERS,
   type Options,
@@ -284,15 +284,16 @@ export class Experiment {
           .then(({ errors }) => errors.length && resolve(errors), reject);
       });
     const lines = changed.text.split("\n");
-    const others = [...acceptorsOf(changed), ...proposersOf(changed)];
     const repairs = new Set<number>();
     try {
       // This ends, because each repair brings a line closer to a comment, which has no repair.
       for (;;) {
-        const errors = await errorsOf(lines.join("\n"));
-        if (!errors.length) return [lines.join("\n"), repairs.size];
+        const tried = lines.join("\n");
+        const errors = await errorsOf(tried);
+        if (!errors.length) return [tried, repairs.size];
         for (const [line, text] of new Map(errors.map((e) => [e.line, e.text]))) {
-          const better = repaired(lines[line - 1] ?? "", removed, others);
+          const rejected = statementsOf(tried)[line - 1];
+          const better = rejected && repaired(rejected, removed);
           if (better === undefined) throw new Error(text);
           lines[line - 1] = better;
           repairs.add(line);

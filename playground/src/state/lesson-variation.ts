@@ -2,6 +2,7 @@
 // both, so its recipient gets the account of a run instead of a quiz, and so does a link's preview.
 // The address bar keeps the lesson's own lines.
 
+import { actionOf, isMove, statementsOf, withKeyword, without } from "../engine/statements";
 import { proseOf } from "../model/prose";
 import { withHeading } from "../model/script-edits";
 import { address, inCourse, type Page, type Path, places } from "./course";
@@ -38,31 +39,34 @@ function isSolution({ here, holds }: Lessons, text: string): boolean {
     holds &&
     Boolean(here!.page.deed) &&
     distance(here!.page.run, text) === 1 &&
-    /^at event /m.test(text)
+    statementsOf(text).some(isMove)
   );
 }
 
 /** Counts the steps that only one of two texts has, except `until`, which a move can extend. */
 function distance(a: string, b: string): number {
-  const missing = (from: string[], steps: string[]) =>
-    steps.filter((step) => !from.includes(step) && !step.startsWith("until ")).length;
-  return missing(stepsOf(a), stepsOf(b)) + missing(stepsOf(b), stepsOf(a));
+  const steps = (text: string) =>
+    statementsOf(text).filter((s) => s.effect && s.keyword !== "until");
+  const missing = (from: string[], text: string) =>
+    steps(text).filter((s) => !from.includes(s.effect)).length;
+  return missing(stepsOf(a), b) + missing(stepsOf(b), a);
 }
 
 /** Returns the page's own run or that of a wrong answer, whichever a text was made from. */
 function closestRun({ run, question }: Page, text: string): string {
   const runs = [run, ...(question?.answers.flatMap((answer) => answer.run ?? []) ?? [])];
   // Two runs can have the same steps, and differ only in their notes.
-  const notes = (scenario: string) => scenario.match(/\bnote .*/g)?.join();
+  const notes = (scenario: string) => withKeyword(scenario, "note").map(actionOf).join();
   const cost = (other: string) => distance(other, text) + Number(notes(other) !== notes(text));
   return runs.reduce((best, next) => (cost(next) < cost(best) ? next : best));
 }
 
-let known: { text: string; original: Original | undefined } | undefined;
+let known: { lines: unknown; original: Original | undefined } | undefined;
 
 /** Returns the run from which a result of `sharedText` was made. */
 export function lessonOriginal(paths: Path[], text: string): Original | undefined {
-  if (known?.text !== text) known = { text, original: findOriginal(paths, text) };
+  const lines = statementsOf(text);
+  if (known?.lines !== lines) known = { lines, original: findOriginal(paths, text) };
   return known.original;
 }
 
@@ -72,7 +76,7 @@ function findOriginal(paths: Path[], text: string): Original | undefined {
   const lesson = { id: "the lesson", title, isLesson: true };
   const at = whose === "the" && places(paths).find(({ page }) => page.title === title);
   // Without the lesson, only the changes that were made by clicking can be recognized.
-  if (!at) return { ...lesson, address: "", text: text.replace(/^at event .*\n/gm, "") };
+  if (!at) return { ...lesson, address: "", text: without(text, isMove) };
   const { page } = at;
   return {
     ...lesson,

@@ -2,6 +2,7 @@
 // the text of the run, so a link, a reload and the Back button all lead to it.
 
 import type { Describe } from "../engine/abi";
+import { isMove, statementsOf, withKeyword } from "../engine/statements";
 import { decisivePosition } from "../model/decisive";
 import {
   type Answer,
@@ -87,7 +88,8 @@ export class Lessons {
   /** The properties that the lesson expects to be violated. Other violations are not drawn. */
   get shownChecks(): string[] | undefined {
     if (!this.here || this.store.state.showsPanels) return undefined;
-    return [...this.store.run.state.text.matchAll(/^expect breaks (\S+)$/gm)].map((m) => m[1]!);
+    const claims = statementsOf(this.store.run.state.text).flatMap((s) => s.claims);
+    return claims.filter((claim) => claim.kind === "breaks").map((claim) => claim.name);
   }
 
   /**
@@ -194,8 +196,7 @@ export class Lessons {
     if (!verdict || describe?.withheld?.length) return false;
     // An expectation that the learner has deleted in the Workbench still counts.
     const met = new Set(verdict.expectations.filter((e) => e.met).map((e) => e.text));
-    const expected = this.here!.page.run.match(/^expect .*?(?= +# |$)/gm) ?? [];
-    return expected.every((line) => met.has(line));
+    return withKeyword(this.here!.page.run, "expect").every((s) => s.prefix || met.has(s.text));
   }
 
   /**
@@ -333,5 +334,5 @@ function targetOf({ node, message }: Gesture, { nodes }: Describe): Selection {
 
 /** How many moves the learner has added to a run. */
 function moves(text: string): number {
-  return text.split("\n").filter((line) => line.startsWith("at event ")).length;
+  return statementsOf(text).filter(isMove).length;
 }

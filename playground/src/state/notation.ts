@@ -1,6 +1,7 @@
 // Chooses the notation, one author's names for messages and variables, in which a run opens.
 
 import type { Describe } from "../engine/abi";
+import { isHeading, statementsOf } from "../engine/statements";
 
 /** Requests the course's notation for a scenario whose own text can be understood in it. */
 export const COURSE = "course";
@@ -18,7 +19,10 @@ export function notationFor(
 
 /** Whether a scenario's description or notes use a symbol of its own notation, such as n_h. */
 function mentionsOwnSymbols({ kinds = [], rows, words: own }: Describe, text: string): boolean {
-  const prose = text.match(/\b(title|about|note)[ =].*/g)?.join(" ") ?? "";
+  const prose = statementsOf(text)
+    .filter((s) => isHeading(s) || s.keyword === "note")
+    .flatMap((s) => s.args)
+    .join(" ");
   const used = new Set(prose.split(/\W+/));
   return [...kinds, ...rows].some(({ name, words }) => {
     const symbol = words?.[own] ?? name;

@@ -1,18 +1,14 @@
 // Recognizes the library scenario that a text was made from, and keeps that scenario's title and
 // explanation away from a run that they may not describe. See also playground/links/heading.go.
 
-import { proseOf } from "../model/prose";
+import { hasParser, statementsOf } from "../engine/statements";
+import { proseLines, proseOf } from "../model/prose";
 import type { Entry } from "./store";
 
 /** Without other signs, an edit of a scenario must share more than this fraction of lines. */
 const MIN_SIMILARITY = 0.6;
 /** The length from which two equal `about` lines are no coincidence. */
-const MIN_TELLING_LINE = "about ".length + 50;
-/**
- * The options by which an earlier release's link to a library scenario differs from today's text.
- * The scenario's heading is true of both.
- */
-const REDUNDANT_OPTION = / (defaults=0\.12|rules=2|damage=report)\b/g;
+const MIN_TELLING_LINE = 50;
 
 /** Returns the non-blank lines of a text, with normalized whitespace. */
 export function linesOf(text: string): string[] {
@@ -24,34 +20,32 @@ export function linesOf(text: string): string[] {
 
 /** Returns the lines that decide what happens in a run. */
 export function stepsOf(text: string): string[] {
-  return linesOf(text)
-    .filter((line) => !/^(#|title|about|cites|note|expect|open|words|case)([ =]|$)/.test(line))
-    .map((line) => line.split(" # ")[0]!.replace(REDUNDANT_OPTION, ""));
+  return statementsOf(text).flatMap((s) => s.effect || []);
 }
 
-let known: { text: string; library: Entry[]; entry: Entry | undefined } | undefined;
+let known: { inputs: unknown[]; entry: Entry | undefined } | undefined;
 
 /** Returns the library scenario that a text was made from. */
 export function originOf(library: Entry[], text: string): Entry | undefined {
-  if (known?.text !== text || known.library !== library)
-    known = { text, library, entry: findOrigin(library, text) };
+  const inputs = [library, text, hasParser()];
+  if (!known || inputs.some((input, i) => input !== known!.inputs[i]))
+    known = { inputs, entry: findOrigin(library, text) };
   return known.entry;
 }
 
 function findOrigin(library: Entry[], text: string): Entry | undefined {
-  const lines = linesOf(text);
-  const own = new Set(lines);
-  const shares = (e: Entry, wanted: string[]) =>
-    wanted.some((line) => e.text.includes(`\n${line}\n`));
-  const telling = lines.filter(
-    (line) => line.startsWith("about ") && line.length >= MIN_TELLING_LINE,
-  );
+  const own = new Set(linesOf(text));
+  const shares = (e: Entry, keyword: string, wanted: string[]) =>
+    wanted.some((prose) => e.text.includes(`\n${keyword} ${prose}\n`));
+  // The heading is shown before the core has loaded, so these signs must not need its parser.
+  const telling = proseLines(text, "about").filter((about) => about.length >= MIN_TELLING_LINE);
   let best =
-    library.find((e) => own.has(`title ${e.title}`)) ?? library.find((e) => shares(e, telling));
+    library.find((e) => own.has(`title ${e.title}`)) ??
+    library.find((e) => shares(e, "about", telling));
   if (best) return best;
-  const cites = lines.filter((line) => line.startsWith("cites "));
+  const cites = proseLines(text, "cites");
   let most = MIN_SIMILARITY;
-  const citing = library.filter((e) => shares(e, cites));
+  const citing = library.filter((e) => shares(e, "cites", cites));
   const cited = citing.length > 0;
   for (const e of cited ? citing : library) {
     // A text with the same citations may have lost its descriptions, or gained many steps.
@@ -91,8 +85,10 @@ export function trustedHeading(
   const original = originOf(library, text);
   // Until the library's texts have arrived, a citation is the only sign of an inherited text.
   if (!original)
-    return library[0]?.text === "" && /^cites /m.test(text) ? { ...written, about: "" } : written;
-  if (!isControl && stepsOf(text).join() === stepsOf(original.text).join())
+    return library[0]?.text === "" && proseOf(text, "cites")
+      ? { ...written, about: "" }
+      : written;
+  if (!isControl && hasParser() && stepsOf(text).join() === stepsOf(original.text).join())
     return { ...written, fromLibrary: true };
   const inherited = proseOf(original.text || text, "about");
   const isOwn = (sentence: string) => !sentence.trim() || !inherited.includes(sentence);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addNode } from "../../src/model/add-node";
+import "./library";
 
 const nodes = (role: string, names: string) =>
   names.split(" ").map((name) => ({ name, roles: [role], leads: false }));

@@ -9,6 +9,7 @@ import {
   VARIED_FAILURE_TITLE,
   withoutFinding,
 } from "../../src/model/failure";
+import "./library";
 
 test("quorums are blamed only if they need not overlap", () => {
   assert.equal(quorumFlaw({ acceptors: 4, promises: 3, votes: 2 }), "");

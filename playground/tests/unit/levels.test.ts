@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { allowed, isFair, levels, parseGame } from "../../src/learn/levels";
+import "./library";
 
 const titled = (title: string) => levels.find((l) => l.title === title)!;
 

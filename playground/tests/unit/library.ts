@@ -1,4 +1,4 @@
-// Runs the library's scenarios on the built WebAssembly core.
+// Runs the library's scenarios on the built WebAssembly core. Importing this also loads the parser.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -6,6 +6,7 @@ import { Instance } from "../../src/engine/instance";
 import { type LiveOperations, liveOperations } from "../../src/engine/live";
 import { LiveRun } from "../../src/play/live-run";
 import { Script } from "../../src/play/script";
+import "./library";
 
 const MINUTE = 60_000;
 const wasm = new WebAssembly.Module(readFileSync(process.env.SYNOD_WASM ?? "../bin/synod.wasm"));

@@ -13,6 +13,7 @@ import { LiveRun } from "../../src/play/live-run";
 import * as guards from "../../src/play/safeguards";
 import { Script } from "../../src/play/script";
 import { type Step, scriptOf, stepOf, steps } from "../../src/play/steps";
+import "./library";
 
 const RUNS = process.env.SYNOD_SOAK ? 100 : 3;
 

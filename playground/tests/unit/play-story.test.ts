@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Script } from "../../src/play/script";
 import { retell } from "../../src/play/story";
+import "./library";
 
 const SIX = "members S1 S2 S3 S4 S5 S6";
 const withS6 = Script.fresh().with(1000, ["restart S6", SIX]);

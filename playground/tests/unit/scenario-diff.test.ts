@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changedFrom } from "../../src/learn/scenario-diff";
 import type { Entry } from "../../src/state/store";
+import "./library";
 
 const duel = "title A duel\nprotocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nuntil 1s\n";
 const wall = "title A wall\nprotocol two-servers\nservers S1 S2\npartition S1 | S2\n";

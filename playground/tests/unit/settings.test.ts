@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { statementOf } from "../../src/engine/statements";
 import {
   isSearchScenario,
   quorumOptions,
@@ -10,6 +11,7 @@ import {
   withOptions,
   withoutDescription,
 } from "../../src/model/settings";
+import "./library";
 
 const table = { paxos: [{ name: "refuse", values: ["silent", "nack"], doc: "" }] };
 const shown = (text: string, chosen = 0, control = -1) => ({ text, case: chosen, control });
@@ -68,11 +70,13 @@ test("a rejected line keeps as much of its meaning as possible", () => {
     ["expect A2 A3 executed m1", "# expect A2 A3 executed m1"],
     ["at event 7 deliver accept", "at event 7 try deliver accept"],
     ["at 5ms try crash A9", "# at 5ms try crash A9"],
-    ["when chosen red crash A1", "# when chosen red crash A1"],
+    ["when chosen red crash A1", "when chosen red try crash A1"],
+    ["cut P1 -> A1..A3", "cut P1 -> A1 A2"],
+    ["link P1 -> A2 A3 loss 5%", "link P1 -> A2 loss 5%"],
     ["protocol textbook quorum=9", undefined],
     ["# a comment", undefined],
   ] as const)
-    assert.equal(repaired(line, "A3", ["A1", "A2"]), better);
+    assert.equal(repaired(statementOf(line), "A3"), better);
 });
 
 test("only the library's own description is removed", () => {

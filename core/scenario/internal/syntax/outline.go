@@ -22,6 +22,7 @@ type outlineLine struct {
 	statement Statement
 	protocol  Protocol
 	until     Micros
+	senders   int // in a `link` line, the number of nodes before the arrow
 }
 
 var lineKindNames = [...]string{
@@ -101,6 +102,10 @@ func (o *outliner) readSetting(l *outlineLine, p *lineParser) {
 	switch keyword := l.keyword(); {
 	case keyword == "protocol":
 		l.protocol = o.header.Protocol
+	case keyword == "link":
+		link := o.header.Links[len(o.header.Links)-1]
+		l.nodes = slices.Concat(link.From, link.To)
+		l.senders = len(link.From)
 	case keyword == "until":
 		l.until = o.header.Until
 	case slices.Contains(roleKeywords, keyword):

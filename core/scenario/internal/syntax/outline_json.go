@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,6 +55,7 @@ func (w outlineWriter) writeLine(l *outlineLine) {
 
 	words := textsOf(l.Words)
 	w.String("text", l.Text())
+	w.Strings("words", withNodeRangesExpanded(words, l.nodes))
 	w.text("effect", l.effect())
 	w.text("prefix", strings.Join(words[:l.actionIndex], " "))
 	w.String("keyword", l.keyword())
@@ -68,12 +70,29 @@ func (w outlineWriter) writeLine(l *outlineLine) {
 	case *Explore:
 		w.writeBounds(s)
 	default:
-		w.list("nodes", l.nodes)
+		senders := cmp.Or(l.senders, len(l.nodes))
+		w.list("nodes", l.nodes[:senders])
+		w.list("to", l.nodes[senders:])
 		w.writeOptions(words, l.protocol)
 		if l.until > 0 {
 			w.Int("time", int64(l.until))
 		}
 	}
+}
+
+func withNodeRangesExpanded(words, nodes []string) (expanded []string) {
+	for _, word := range words {
+		names := []string{word}
+		if first, _, isRange := strings.Cut(word, ".."); isRange && slices.Contains(nodes, first) {
+			names, _ = expandRange(word)
+		}
+		// A range of commands or of numbers can begin with the name of a node.
+		if len(names) == 0 || len(names) > len(nodes) {
+			names = []string{word}
+		}
+		expanded = append(expanded, names...)
+	}
+	return expanded
 }
 
 // writeOptions writes the options of a protocol as they are in words, with their variables.

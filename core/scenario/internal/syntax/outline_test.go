@@ -46,6 +46,8 @@ func TestOutlineSaysWhatEachLineIs(t *testing.T) {
 			"message":{"kind":"accept","number":2}}`,
 		},
 		{"at 2s partition S01..S02 | S03", `{"time":2000000,"sides":[["S01","S02"],["S03"]]}`},
+		{"S01..S02 sends m1..m9", `{"words":["S01","S02","sends","m1..m9"]}`},
+		{"link S01 -> S02..S03 loss 5%", `{"nodes":["S01"],"to":["S02","S03"]}`},
 		{"until 3ms", `{"kind":"setup","time":3000}`},
 		{"at 1s expect in no run quiet", `{"keyword":"expect","isTimed":true,"isAboutManyRuns":true}`},
 		{"case one The first", `{"kind":"case","case":0,"args":["one","The first"]}`},
