@@ -4,6 +4,7 @@
 import type { App } from "../app";
 import { savedLink } from "../export/saved-page";
 import { readText } from "../ui/text-file";
+import { editLesson } from "./lesson-handover";
 
 /** A larger file would not fit into the memory of a tab. */
 const MAX_BYTES = 256 << 20;
@@ -80,7 +81,7 @@ export async function openFile(app: App, file: File): Promise<void> {
     if (isTrace(text)) return await app.openTrace(text, file.name);
     if (fragmentIn(text)) return await followLink(app, fragmentIn(text));
     // A lesson contains scenarios, each in such a block.
-    if (text.includes("```run")) (await import("./lesson-view")).editLesson(text);
+    if (text.includes("```run")) editLesson(text);
     else if (isScenario(text)) app.openText(text);
     else throw new Error("it has neither a protocol line nor trace events");
     announce();

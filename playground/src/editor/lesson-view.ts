@@ -9,20 +9,13 @@ import { nameOf, save } from "../ui/download";
 import { icon } from "../ui/icons";
 import { adoptStyles } from "../ui/styles";
 import { guide } from "./lesson-guide";
+import { takeLesson } from "./lesson-handover";
 import styles from "./lesson-view.css";
 import { type Pane, Writer } from "./lesson-writer";
 
 const narrow = matchMedia("(max-width: 1099px)");
 
 let mounted: Writer | undefined;
-/** The lesson with which the editor opens next. */
-let handedOver: string | undefined;
-
-/** Goes to the editor from another screen, and opens a text there as a draft. */
-export function editLesson(text: string): void {
-  handedOver = text;
-  location.hash = "#write";
-}
 
 /**
  * Opens the editor. `original` names a page of the course to copy, or is "shared" to copy the
@@ -36,10 +29,10 @@ export async function openWriter(app: App, original: string): Promise<void> {
   store.set({ drawer: false, showsPanels: false, staged: false, picture: undefined });
   const previous = writer.draft;
   const page = lessons.named(`#${original}`);
+  const handedOver = takeLesson();
   if (handedOver !== undefined) writer.open(handedOver);
   else if (page) await writer.copy(page);
   else if (original === "shared" && lessons.custom) writer.open(lessons.custom.text);
-  handedOver = undefined;
   if (writer.draft === previous) writer.open(writer.drafts.last()?.text ?? template);
   writer.chapters = await app.session.core.reference();
 }
