@@ -21,6 +21,8 @@ const DOUBT_MS = 3000;
 const HIBERNATE_MS = 10_000;
 /** A later change of leader is a failover, and must not be undone for the sake of the fields. */
 const WAKING_MS = 2000;
+/** The followers must hear from the leader between batches, or they replace it. */
+const BATCH_MS = 100;
 const NO_BUILD =
   "calls wait, because no reachable object runs the Worker version of the last call, and no two " +
   "run the same version; finish the deploy or roll it back";
@@ -48,7 +50,12 @@ export class Executor implements hooks.Executor {
   get flag(): Flags["build"] {
     if (this.member.state.halted) return undefined;
     const { program, hasInstance } = this.pipeline;
-    return { id: program.build, head: this.table.head, hasInstance: hasInstance || undefined };
+    return {
+      id: program.build,
+      head: this.table.head,
+      hasInstance: hasInstance || undefined,
+      time: Date.now(),
+    };
   }
 
   get isBusy(): boolean {
@@ -113,10 +120,12 @@ export class Executor implements hooks.Executor {
       queue.sortByAge(this.table.alarm?.at ?? 0);
       if (!pipeline.flush(outlet)) return;
     }
-    pipeline.runBatch(queue, state.machine, outlet).catch((error: unknown) => {
-      this.crash = { error };
-      outlet.markBusy();
-    });
+    pipeline
+      .runBatch(queue, state.machine, outlet, this.startBatchTimer())
+      .catch((error: unknown) => {
+        this.crash = { error };
+        outlet.markBusy();
+      });
   }
 
   afterTurn(): void {
@@ -145,6 +154,17 @@ export class Executor implements hooks.Executor {
   /** Whether this replica has voted for an entry that it has not applied. */
   private get mayMissChange(): boolean {
     return this.member.log.lastSlot > this.member.state.applied;
+  }
+
+  /**
+   * Returns a function that reports whether a batch must end. On Cloudflare, this object's clock
+   * stands still while its calls compute, so it also reads the clocks in the followers' messages.
+   */
+  private startBatchTimer(): () => boolean {
+    const { peers } = this.member;
+    const clocks = [Date.now, ...NODES.map((node) => () => peers.flags(node)?.build?.time)];
+    const starts = clocks.map((clock) => clock() ?? Number.POSITIVE_INFINITY);
+    return () => clocks.some((clock, i) => (clock() ?? 0) - starts[i]! >= BATCH_MS);
   }
 
   private leaveOffice(): void {

@@ -20,12 +20,6 @@ export type Call = [method: string, args: unknown[]];
 
 /** Limits the memory of the effects that wait for a slot. */
 const BATCH_ENTRIES = 256;
-/**
- * The followers must hear from the leader between batches, or they replace it. On Cloudflare, the
- * clock stands still while code computes, so only the number of calls can end a batch there.
- */
-const BATCH_MS = 100;
-const BATCH_CALLS = 16;
 
 type Header = Pick<Entry, "id" | "at" | "key" | "received" | "effectOf">;
 
@@ -134,22 +128,25 @@ export class Pipeline {
     return true;
   }
 
-  /** Runs requests from the queue, each after the one before has ended. */
-  async runBatch(queue: Queue, machine: Machine, outlet: Outlet): Promise<void> {
+  /** Runs requests from the queue, each after the one before has ended, until the time is up. */
+  async runBatch(
+    queue: Queue,
+    machine: Machine,
+    outlet: Outlet,
+    isTimeUp: () => boolean,
+  ): Promise<void> {
     const hasRun = (id: Id) => this.pending.has(String(id)) || Boolean(machine.outcomeOf(id));
-    const endAt = Date.now() + BATCH_MS;
     const writers = [...this.pending.values()].filter(({ effect }) => effect.writes.length);
     this.changes = this.table.changes + writers.length;
 
     this.isRunning = true;
-    for (let calls = 0; calls < BATCH_CALLS && this.held.length < BATCH_ENTRIES; ) {
+    while (this.held.length < BATCH_ENTRIES) {
       const request = queue.next(hasRun);
       if (!request) break;
       if (hasRun(request.entry.id)) continue;
 
       await this.run(request, machine, outlet);
-      calls++;
-      if (Date.now() >= endAt) break;
+      if (isTimeUp()) break;
     }
     this.isRunning = false;
 

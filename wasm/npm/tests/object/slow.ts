@@ -9,7 +9,7 @@ import { client, roles, Store, seen, via } from "./fixtures";
 
 let platform: Platform;
 
-/** As on Cloudflare, the clock stands still until the object's next event. */
+/** The object's next event waits for the computation. */
 function compute(ms: number): void {
   const { actor, now } = platform.scheduler;
   actor.busyUntil = Math.max(actor.busyUntil, now) + ms;
@@ -19,6 +19,12 @@ class Slow extends Store {
   work(ms: number): number {
     compute(ms);
     return this.add();
+  }
+
+  /** On Cloudflare, the clock does not move until the object has nothing left to do. */
+  workUnnoticed(ms: number): number {
+    platform.scheduler.actor.host.skewMs -= ms;
+    return this.work(ms);
   }
 
   report(ms: number): string {
@@ -88,9 +94,11 @@ eachSeed("newer calls do not keep a slow alarm from counting", async (_, p) => {
   assert.ok(seen.runs <= 3, `${seen.runs} runs`);
 });
 
-eachSeed("a burst of calls keeps the leader in office", async (rig, p) => {
-  p.network.latencyMs = () => 20;
-  const [leader] = await roles(rig);
-  await Promise.all(Array.from({ length: 200 }, () => via<Slow>(p, leader).work(15)));
-  assert.deepEqual([seen.runs, (await roles(rig))[0]], [200, leader]);
-});
+for (const method of ["work", "workUnnoticed"] as const) {
+  eachSeed(`a burst of calls to ${method} keeps the leader in office`, async (rig, p) => {
+    p.network.latencyMs = () => 20;
+    const [leader] = await roles(rig);
+    await Promise.all(Array.from({ length: 100 }, () => via<Slow>(p, leader)[method](18)));
+    assert.deepEqual([seen.runs, (await roles(rig))[0]], [100, leader]);
+  });
+}
