@@ -61,6 +61,8 @@ var importRules = []importRule{
 	{dir: "core/protocols", ownDirs: []string{"core/paxos", "core/kv", "core/sim", "core/check",
 		"core/trace", "core/invariant"}},
 	{dir: "core/explore", ownDirs: []string{"core/sim", "core/check", "core/trace"}},
+	{dir: "core/narrator", ownDirs: []string{"core/scenario", "core/protocols", "core/sim",
+		"core/check", "core/diagram", "core/trace"}},
 	{dir: "core/scenario", ownDirs: []string{"core"}},
 	{dir: "core/scenario/internal/syntax", ownDirs: []string{"core/sim", "core/trace"}},
 	{dir: "native/node", ownDirs: []string{"core/paxos", "core/kv", "native/disk", "native/wire",

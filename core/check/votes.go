@@ -8,6 +8,7 @@ type Choice struct {
 	Ballot int64 // the number under which it was chosen first
 	Value  trace.Value
 	Event  int // the accept that completed the quorum
+	Voters Set // that quorum
 }
 
 // voteTable holds every accept of the run, grouped by slot, proposal number and value. It is
@@ -77,7 +78,7 @@ func (t *voteTable) add(run *Config, i int, r *trace.Record) (done *voteTally, f
 
 	t.chosenIndex.set(r.Slot, int64(r.Value), len(t.chosenValues))
 	t.chosenValues = append(t.chosenValues,
-		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
+		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i, Voters: v.acceptors})
 	return v, true
 }
 

@@ -2,9 +2,11 @@ package protocols
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
 )
 
 // The methods in this file report the state that a picture of the cluster needs and the trace
@@ -16,7 +18,6 @@ type replicaDisplayState struct {
 	leaseUntil             paxos.Time // end of its own lease, as of the last confirmed read
 	leaseGrantedUntil      paxos.Time
 	leaseGrantedTo         sim.Node
-	acceptedMemberChanges  []acceptedMemberChange
 	displayedMemberChanges []memberChangeInStateTable
 }
 
@@ -30,25 +31,25 @@ type memberChangeInStateTable struct {
 	chosen            bool
 }
 
-// acceptedMemberChange is a vote for a change of members, which the trace calls a no-op.
-type acceptedMemberChange struct {
-	slot             paxos.Slot
-	ballot           paxos.Ballot
-	previousConfigID uint32 // identifies the configuration that it replaces
-	voters           paxos.NodeSet
-}
-
-// noteMemberChangeVote remembers an accepted entry if it is a change of members.
-func (s *replicaDisplayState) noteMemberChangeVote(
-	slot paxos.Slot, b paxos.Ballot, e *paxos.Entry,
-) {
+// noteMemberChangeVote adds an accepted entry to the log's list if it is a change of members.
+func (m *multiPaxosServer) noteMemberChangeVote(slot paxos.Slot, b paxos.Ballot, e *paxos.Entry) {
 	const eraBytes = 4 // the entry begins with the number of the configuration that it replaces
 	if e.Kind != paxos.Configure || len(e.Data) < eraBytes {
 		return
 	}
-	if m, err := paxos.DecodeMembers(e.Data[eraBytes:]); err == nil {
-		s.acceptedMemberChanges = append(s.acceptedMemberChanges,
-			acceptedMemberChange{slot, b, binary.LittleEndian.Uint32(e.Data), m.Voters()})
+	members, err := paxos.DecodeMembers(e.Data[eraBytes:])
+	if err != nil {
+		return
+	}
+
+	change := trace.MemberChange{
+		Slot:    int64(slot),
+		Ballot:  m.ballotNumbering.toNumber(b),
+		Base:    int64(binary.LittleEndian.Uint32(e.Data)),
+		Members: uint64(members.Voters()),
+	}
+	if log := m.runConfig.Log; !slices.Contains(log.MemberChanges, change) {
+		log.MemberChanges = append(log.MemberChanges, change)
 	}
 }
 
@@ -132,16 +133,6 @@ func (m *multiPaxosServer) RequestedMembers() uint64 {
 		return 0
 	}
 	return uint64(m.wantedMembers())
-}
-
-func (m *multiPaxosServer) TakeConfigurations(
-	yield func(slot, ballot, base int64, members uint64),
-) {
-	for _, c := range m.displayState.acceptedMemberChanges {
-		yield(int64(c.slot), m.ballotNumbering.toNumber(c.ballot), int64(c.previousConfigID),
-			uint64(c.voters))
-	}
-	m.displayState.acceptedMemberChanges = nil
 }
 
 func (m *multiPaxosServer) TakeMentions(

@@ -32,8 +32,7 @@ func (m *multiPaxosServer) writeRecord(out *sim.Out, rec *paxos.Record) {
 			unsyncedVote{lsn: rec.LSN, ballot: rec.Ballot})
 	case paxos.Accepted:
 		for i := range rec.Entries {
-			m.displayState.noteMemberChangeVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot,
-				&rec.Entries[i])
+			m.noteMemberChangeVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot, &rec.Entries[i])
 			m.unsyncedVotes = append(m.unsyncedVotes, unsyncedVote{
 				lsn:    rec.LSN,
 				ballot: rec.Ballot,

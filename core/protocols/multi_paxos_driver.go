@@ -520,7 +520,7 @@ var simKindByPaxosKind = [...]uint8{
 // entryValue returns the value of an entry: a command, or the no-op that fills a gap (B-26).
 func (m *multiPaxosServer) entryValue(e *paxos.Entry) sim.Value {
 	if e.Kind != paxos.Value {
-		return m.runConfig.Log.Names.Of("no-op")
+		return m.runConfig.Log.Names.Of(sim.NoOp)
 	}
 	return m.runConfig.Log.Names.OfBytes(m.entryText(e))
 }

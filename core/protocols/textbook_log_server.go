@@ -307,7 +307,7 @@ func (s *textbookLogServer) executeSlot(slot int64, out *sim.Out) {
 }
 
 // noOp returns the value that fills a slot which has no command (B-26).
-func (s *textbookLogServer) noOp() sim.Value { return s.runConfig.Log.Names.Of("no-op") }
+func (s *textbookLogServer) noOp() sim.Value { return s.runConfig.Log.Names.Of(sim.NoOp) }
 
 // isStateMachineCommand reports whether v is a state machine command, rather than a no-op or a
 // configuration.

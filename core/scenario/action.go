@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/protocols"
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
@@ -130,7 +131,32 @@ func (r *Run) deliverInputToNode(n sim.Node, in sim.Input) string {
 	if in.Kind != sim.Propose && in.Kind != sim.Lead {
 		in.N = sim.NoNumber
 	}
-	return r.World.Do(n, in)
+	before := len(r.Log.Records)
+	refusal := r.World.Do(n, in)
+
+	changesMembers := in.Kind == sim.Join || in.Kind == sim.Leave || in.Kind == sim.Members
+	if changesMembers && refusal == "" {
+		r.MemberRequests = append(r.MemberRequests, MemberRequest{
+			Position: before,
+			At:       int64(r.World.Now),
+			Line:     r.World.Line,
+			Node:     n,
+			Kind:     in.Kind,
+			Members:  check.SetOf(in.Peers...),
+		})
+	}
+	return refusal
+}
+
+// A MemberRequest is a step that has asked a node to change the members. It may leave no record,
+// because a leader proposes the change only once the new members have caught up.
+type MemberRequest struct {
+	Position int   // the number of records before it
+	At       int64 // virtual time in microseconds
+	Line     uint32
+	Node     sim.Node
+	Kind     sim.InputKind // sim.Join, sim.Leave or sim.Members
+	Members  check.Set     // for sim.Members
 }
 
 // findLeader resolves the word `leader` to a node, and reports whether any node leads. If several

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/protocols"
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
@@ -84,13 +85,27 @@ func (r *Run) writeCodeJSON(w *trace.JSONWriter) {
 	w.String("title", r.Protocol.Title)
 	w.Open("options", '{')
 	for _, o := range r.Protocol.Options {
-		if value := strings.Join(r.protocolOptions[o.Name], ","); value != o.Values[0] {
+		if value := r.ChangedOption(o.Name); value != "" {
 			w.String(o.Name, value)
 		}
 	}
 	w.Close('}')
 	w.Close('}')
 }
+
+// ChangedOption returns the value of an option, or "" if it has its default or the protocol lacks it.
+func (r *Run) ChangedOption(name string) string {
+	value := strings.Join(r.protocolOptions[name], ",")
+	for _, o := range r.Protocol.Options {
+		if o.Name == name && value != o.Values[0] {
+			return value
+		}
+	}
+	return ""
+}
+
+// NodesWith returns the nodes that have any of these roles.
+func (r *Run) NodesWith(roles sim.Role) check.Set { return check.SetOf(r.cluster.With(roles)...) }
 
 // Nodes returns how many nodes the run has.
 func (r *Run) Nodes() int { return len(r.cluster.Nodes) }

@@ -28,6 +28,8 @@ type Run struct {
 	Judge    *check.Judge
 	OpenAt   int // the last event before `open here`, or -1
 
+	MemberRequests []MemberRequest // in order
+
 	fileName               string
 	cluster                sim.Place
 	protocolOptions        protocols.Options
@@ -97,6 +99,7 @@ type Setup struct {
 	Protocol *Protocol // if not nil, replaces the scenario's protocol
 	Control  int       // the `control` block to run, counted from 1; 0 for none
 	Rows     bool      // whether to record changes of state variables in the trace
+	Told     bool      // whether to record those that package narrator needs
 	Finals   *Finals   // final states of earlier `case` blocks, for `same-state`; may be nil
 	Search   Bounds    // the limits for each search; the zero value selects the defaults
 	// Spare, if not nil, is a finished run that the caller no longer needs. The new run reuses its
@@ -146,7 +149,10 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	}
 
 	r.protocolSpec = use
-	if err := r.buildSimulation(&use, setup.Rows); err != nil {
+	// The state table slows a run down, and only the account of a single value reads it.
+	p := protocols.Find(use.Name)
+	rows := setup.Rows || (setup.Told && p != nil && p.Decree != nil)
+	if err := r.buildSimulation(&use, rows); err != nil {
 		return nil, err
 	}
 
@@ -330,7 +336,12 @@ func (r *Run) isDeferredStaleRead(v *check.Violation) bool {
 	}
 	// An unexecuted write has no reply, so the violation points to the record that issued it.
 	other := &r.Log.Records[v.Other]
-	return other.Kind != trace.Reply || strings.HasPrefix(r.cluster.Word(other.Value), "get(")
+	return other.Kind != trace.Reply || r.IsRead(other.Value)
+}
+
+// IsRead reports whether a command only reads a key.
+func (r *Run) IsRead(command trace.Value) bool {
+	return strings.HasPrefix(r.cluster.Word(command), "get(")
 }
 
 // recordDeferredStaleRead records such a read, if it is the run's only violation. Earlier releases

@@ -133,6 +133,7 @@ func (fr *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
 	r, err := fr.runToEnd(s, Setup{
 		File:     fr.file.Name,
 		Protocol: fr.options.Protocol,
+		Told:     !fr.firstRunDone && fr.options.First != nil,
 		Finals:   &fr.finalStates,
 		Search:   fr.options.Search,
 	})

@@ -16,6 +16,9 @@ const (
 	Alarm    = trace.Alarm
 )
 
+// NoOp is the value of an entry that holds no command.
+const NoOp = trace.NoOp
+
 func (o *Out) emitTraceRecord(r Record) {
 	if o.displayTracker != nil {
 		o.displayTracker.captureBeforeTraceRecord(len(o.traceRecords))

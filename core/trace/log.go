@@ -10,6 +10,20 @@ type Log struct {
 	Nodes     []string // names of the nodes
 	Kinds     []string // the protocol's names for its kinds of messages
 	Changes   []Change // changes to the nodes' displayed state, by event
+
+	// MemberChanges lists the entries that the records call [NoOp], although they change the
+	// members. It is in no file and no hash, because the records of old links must stay the same.
+	MemberChanges []MemberChange
+}
+
+// NoOp is the value of an entry that holds no command.
+const NoOp = "no-op"
+
+// A MemberChange is a proposal to change the members, for which a replica has voted.
+type MemberChange struct {
+	Slot, Ballot int64
+	Base         int64  // the number of the configuration that it replaces
+	Members      uint64 // a bit for each node
 }
 
 // Append adds r and returns its number, from 0.
@@ -22,6 +36,7 @@ func (l *Log) Append(r Record) int {
 func (l *Log) Reset() {
 	l.Records = l.Records[:0]
 	l.Changes = l.Changes[:0]
+	l.MemberChanges = l.MemberChanges[:0]
 	l.Names.reset()
 	l.Histories.reset()
 }

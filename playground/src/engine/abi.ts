@@ -205,6 +205,41 @@ export interface Fact {
   injected: boolean;
 }
 
+/** What happens in a run, why, and how it ends. Package core/narrator decides all of it. */
+export interface Account {
+  lines: AccountLine[];
+  /** Explanations of single events, in order. A reason adds to the event's own description. */
+  captions: { event: number; text: string; isReason: boolean }[];
+  /** The events at which a node loses its disk, and so stays out of all further ballots. */
+  retirements: number[];
+  outcome: Outcome;
+}
+
+/** A moment that matters for the outcome. */
+export interface AccountLine {
+  event: number;
+  /** The earliest time, in milliseconds, at which a live run shows it. */
+  at: number;
+  text: string;
+  /** An account of about n lines keeps those with a rank below n. */
+  rank: number;
+  /** Set at the one moment at which a missing rule would have prevented the run's failure. */
+  remedy?: string;
+  /** Whether it describes an action of the visitor in a live run. */
+  byHand?: boolean;
+}
+
+export interface Outcome {
+  violated: boolean;
+  text: string;
+  /** Says that no safety check fails, or is "". */
+  reassurance: string;
+  /** The event of the violation that a reader should see, or -1. */
+  failure: number;
+  /** The position at which the outcome can be seen. */
+  position: number;
+}
+
 /** A chapter of the language reference: example lines with explanations, and lists of words. */
 export interface Chapter {
   title: string;

@@ -1,7 +1,7 @@
 // The worker's operations on a live run, which advances with the page's clock and accepts new
 // statements while it runs. Times are in milliseconds.
 
-import type { Fault } from "./abi";
+import type { Account, Fault } from "./abi";
 import { Progress } from "./core.gen";
 import type { Instance } from "./instance";
 
@@ -28,6 +28,12 @@ export const liveOperations = {
     const over = core.call("advancelive", at) !== Progress.Running;
     check(core, core.call("frame", at, from, to));
     return { json: core.out(), over };
+  },
+
+  /** Tells the run so far. The scenario's lines from `firstAction` on are the visitor's actions. */
+  account(core: Instance, firstAction: number): Account {
+    check(core, core.call("account", firstAction));
+    return core.json() as Account;
   },
 
   /** Returns the earliest simulated time at which `frame` includes the given event. */

@@ -1,12 +1,16 @@
 package lab
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/core/narrator"
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/link"
 )
 
 const overtakenBallot = `protocol paxos
@@ -32,40 +36,37 @@ func introductionOf(t *testing.T, text string) string {
 	return out.String()
 }
 
-func TestStoryHasALineForTheFirstRejectionOfABallot(t *testing.T) {
-	require.Contains(t, introductionOf(t, overtakenBallot), `
-  P2 wants milk.
-  A1 rejects ballot 1 from P1, because it has promised ballot 2.
-  No value is chosen.
-`)
+// accountOf returns the account of a scenario, whose words the command must print.
+func accountOf(t *testing.T, text string) *narrator.Account {
+	t.Helper()
+	file, err := scenario.Parse("", text, scenario.Known())
+	require.NoError(t, err)
+	r, err := runWithoutSearches(file, link.View{})
+	require.NoError(t, err)
+	return narrator.Of(r, narrator.Options{})
+}
+
+func TestStoryIsTheNarratorsAccount(t *testing.T) {
+	// The restart needs the state table, which the command records only for this.
+	const text = overtakenBallot + "restart A1\n"
+	account := accountOf(t, text)
+	require.Equal(t, narrator.RestartsRemembering, account.Lines[len(account.Lines)-1].Facts[0].Kind)
+
+	var want []string
+	for _, line := range account.Lines {
+		want = append(want, account.Text(line.Facts...))
+	}
+	want = append(want, account.Text(account.Ending...))
+	printed := strings.Join(strings.Fields(introductionOf(t, text)), " ")
+	require.Contains(t, printed, strings.Join(want, " "))
 }
 
 func TestLongStoryKeepsTheChoice(t *testing.T) {
 	noise := strings.Repeat("restart A3\n", 10)
-	out := introductionOf(t, overtakenBallot+noise+"run\n"+noise)
-	require.Regexp(t, `left out.*\n  milk is chosen.\n.*left out`, out)
-}
-
-func TestStoryOfARunWithoutADecisionHasAnOutcome(t *testing.T) {
-	const transaction = "protocol two-phase-commit\ncoordinator X\nparticipants P1 P2\n"
-	for text, outcome := range map[string]string{
-		`protocol vote
-servers S1 S2 S3
-schedule by-hand
-S1 proposes red
-S2 proposes blue
-S3 proposes green
-run`: "S3 proposes green in ballot 3.\n  No value is chosen.\n",
-		`protocol rounds
-servers S1 S2 S3
-crash S2 S3
-S1 proposes red`: "No value is chosen.\n",
-		transaction + "crash P2\nX proposes t1": "No node commits or aborts t1.\n",
-		transaction + "lose every doCommit X -> P2\nX proposes t1": "along the way.\n" +
-			"  P2 is still waiting for the outcome of t1.\n",
-	} {
-		require.Contains(t, introductionOf(t, text), outcome)
-	}
-	require.True(t, strings.HasSuffix(introductionOf(t, transaction+"X proposes t1"),
-		" commits.\n\n"))
+	account := accountOf(t, overtakenBallot+noise+"run\n"+noise)
+	choice := slices.IndexFunc(account.Lines, func(l narrator.Line) bool {
+		return l.Facts[0].Kind == narrator.ValueChosen
+	})
+	told := regexp.QuoteMeta(account.Text(account.Lines[choice].Facts...))
+	require.Regexp(t, "(?s)left out.*"+told+".*left out", strings.Join(abridge(account), "\n"))
 }

@@ -129,8 +129,7 @@ func addMomentOfPlay(page *webpage.Page, r *scenario.Run, view link.View) {
 	})
 }
 
-// addAccount lists a run's main events and violations, and draws it. The page's own preview says
-// more, but a second copy of its account would come to disagree with the first.
+// addAccount lists a run's main events and violations, and draws it.
 func addAccount(page *webpage.Page, r *scenario.Run, view link.View) {
 	protocol := &r.Scenario.Header.Protocol
 	if view.HasControl {
@@ -161,7 +160,7 @@ func runWithoutSearches(file *scenario.File, view link.View) (*scenario.Run, err
 		return nil, err
 	}
 
-	setup := scenario.Setup{File: file.Name}
+	setup := scenario.Setup{File: file.Name, Told: true}
 	if view.HasControl {
 		setup.Control = view.Control + 1
 	}

@@ -261,7 +261,7 @@ func (t *Timeline) describeBrokenRule(r *trace.Record) (sentence, detail string)
 
 // describeFinding returns a whole sentence about a violation, with the short forms of commands.
 func (t *Timeline) describeFinding(f *check.Finding) string {
-	clause := f.Describe(t.trace, t.shortenCommand)
+	clause := f.Describe(t.trace, t.ShortenCommand)
 	// A command at the beginning keeps its case.
 	if first, _, _ := strings.Cut(clause, " "); first != "" && !strings.ContainsAny(first, "=(") {
 		clause = strings.ToUpper(clause[:1]) + clause[1:]

@@ -27,9 +27,6 @@ type replicatedLogServer interface {
 type reconfigurableReplica interface {
 	// RequestedMembers returns the result of the change that it is pursuing, or 0.
 	RequestedMembers() uint64
-	// TakeConfigurations lists the changes of members that it has accepted since the last call.
-	// base identifies the configuration that a change replaces.
-	TakeConfigurations(yield func(slot, ballot, base int64, members uint64))
 	// TakeMentions lists the changes of members that its state table has shown since the last
 	// call. Each is the nth "no-op" in a text, counting from 0.
 	TakeMentions(yield func(text trace.Value, nth int, slot, ballot int64, chosen bool))
@@ -102,7 +99,7 @@ type proposedReconfig struct {
 func (t *Timeline) installNodeStatusHook(w *sim.World) {
 	seen := len(t.trace.Records)
 	seenChanges := len(t.trace.Changes)
-	noteChange := t.recordProposedReconfig // allocated once, rather than for each event
+	seenReconfigs := 0
 
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
 		// The state changes when the disk does, which is before the replies that depend on it.
@@ -118,11 +115,12 @@ func (t *Timeline) installNodeStatusHook(w *sim.World) {
 			}
 		}
 
-		if server, ok := p.(reconfigurableReplica); ok {
-			server.TakeConfigurations(noteChange)
-			if len(t.trace.Changes) > 0 { // Play has no state table
-				t.findReconfigsInTableCells(server, seenChanges)
-			}
+		for ; seenReconfigs < len(t.trace.MemberChanges); seenReconfigs++ {
+			t.recordProposedReconfig(t.trace.MemberChanges[seenReconfigs])
+		}
+		// Play has no state table.
+		if server, ok := p.(reconfigurableReplica); ok && len(t.trace.Changes) > 0 {
+			t.findReconfigsInTableCells(server, seenChanges)
 		}
 		seen = len(t.trace.Records)
 		seenChanges = len(t.trace.Changes)
@@ -159,10 +157,10 @@ func (t *Timeline) queryNodeStatus(n trace.Node, p sim.Process, d *sim.Disk) nod
 	return now
 }
 
-func (t *Timeline) recordProposedReconfig(slot, ballot, base int64, members uint64) {
-	if p := (proposalKey{slot, ballot}); t.proposedReconfigs[p].members == 0 {
-		t.proposedReconfigs[p] = proposedReconfig{base, check.Set(members)}
-		t.reconfigsByBaseConfig[base] = append(t.reconfigsByBaseConfig[base], p)
+func (t *Timeline) recordProposedReconfig(c trace.MemberChange) {
+	if p := (proposalKey{c.Slot, c.Ballot}); t.proposedReconfigs[p].members == 0 {
+		t.proposedReconfigs[p] = proposedReconfig{c.Base, check.Set(c.Members)}
+		t.reconfigsByBaseConfig[c.Base] = append(t.reconfigsByBaseConfig[c.Base], p)
 	}
 }
 

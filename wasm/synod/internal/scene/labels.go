@@ -39,11 +39,11 @@ func (t *Timeline) shortValueText(v trace.Value) string {
 	if t.realCluster {
 		return strings.TrimPrefix(t.trace.Names.Text(v), "put ")
 	}
-	return t.shortenCommand(t.trace.Names.Text(v))
+	return t.ShortenCommand(t.trace.Names.Text(v))
 }
 
-// shortenCommand is like shortValueText, for the text of a value.
-func (t *Timeline) shortenCommand(text string) string {
+// ShortenCommand returns the short form of the text of a value, such as x=1 for put(x,1).
+func (t *Timeline) ShortenCommand(text string) string {
 	text = t.withoutClientName(text)
 	if args, ok := strings.CutPrefix(text, "put("); ok {
 		return strings.Replace(strings.TrimSuffix(args, ")"), ",", "=", 1)

@@ -1,0 +1,190 @@
+package narrator
+
+import (
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// A Fact is the content of one sentence. The template of its kind, in wording.go, shows which
+// fields it uses.
+type Fact struct {
+	Kind       Kind
+	Event      int // the record that shows it, or -1
+	Node, Peer trace.Node
+	Nodes      check.Set
+	Quorum     check.Set // the nodes whose promises or votes have decided the matter
+	Receivers  check.Set
+
+	Value, OtherValue   trace.Value
+	Ballot, OtherBallot int64
+	Slot                int64
+	Count, Needed       int
+
+	Entries []Entry
+	Parts   []Fact         // the items of a list within the sentence
+	Finding *check.Finding // a violation that has no record
+}
+
+// An Entry is a value, with its slot if it has one.
+type Entry struct {
+	Slot    int64
+	Value   trace.Value
+	Members check.Set // not empty if the entry changes the members, although its value is a no-op
+}
+
+// Kind says what a Fact is about.
+type Kind uint8
+
+// The kinds of facts.
+const (
+	// Any protocol.
+	Happens Kind = iota // the event needs no explanation, and package trace has its sentence
+	Violation
+	Healed
+	LinkCut
+	LinkMended
+	Partitioned
+	Side
+	Losses
+	ManyLosses
+	LostBatch
+	Proposes
+	Requests
+	Sends
+	Resends
+	Executes
+	AnswersAgain
+	GetsReply
+	GetsResult
+	Commits
+	Aborts
+	AsksForMembers
+	AsksToJoin
+	AsksToLeave
+	QuorumAccepts
+	ViewMembers
+
+	// A single value.
+	ValueChosen
+	ValueChosenToo
+	Learns
+	Believes
+	Retries
+	ReusesBallot
+	Report
+	Adopts
+	AdoptsHighest
+	AdoptsLower
+	KeepsOwnValue
+	HearsNoVote
+	HearsHiddenVote
+	VoteOutsideQuorum
+	SkipsPhase1
+	VoteUnheard
+	Rejects
+	RejectsToo
+	RejectsUnpromised
+	RejectsRepeat
+	Ignores
+	Restarts
+	RestartsEmpty
+	RestartsRemembering
+	RestartsForgetting
+	RestartsEmptyForgetting
+	ItsPromise
+	ItsVote
+	ItsChosenValue
+	ItsProgress
+	NoLongerVotes
+	NoLongerProposes
+	HidesVote
+	OverwritesNewerVote
+	CountsRepeats
+	RepeatedPromise
+	RepeatedVote
+	BreaksPromise
+	ForgetsPromise
+
+	// What would have happened with a missing rule.
+	WouldHear
+	WouldHearOrBlock
+	WouldPropose
+	WouldWait
+	WouldReject
+	WouldRememberPromise
+	WouldRememberAndReject
+	WouldTell
+	WouldRememberVote
+	WouldRememberBallot
+
+	// A log.
+	StartsElection
+	FailsElection
+	Leads
+	ProposesEntry
+	Recovers
+	TakesFreeSlot
+	FillsGap
+	IgnoresReport
+	Outranked
+	OutsideQuorum
+	Unreported
+	FewVotes
+	NoVotes
+	SlotChosen
+	SlotChosenToo
+	AlreadyChosen
+	Displaced
+	Lost
+	Uncontested
+	Padding
+	RepeatedChange
+	Overwrites
+	ItsEntry
+	SkipsDuplicate
+	ExecutesUnchosen
+	NewMembers
+	TakesSnapshot
+	GetsSnapshot
+	GetsOldSnapshot
+
+	// The end of a run.
+	OnlyChosen
+	NobodyKnows
+	NothingChosen
+	LacksPromises
+	LacksVotes
+	LacksOnlyPromise
+	LacksOnlyVote
+	LogHolds
+	Decisions
+	Undecided
+	StillWaits
+	CommandAnswered
+	CommandUnanswered
+	CommandsAnswered
+	StillDown
+	NoReply
+	RandomLosses
+	Safe
+
+	numKinds
+)
+
+// isResult reports whether even the shortest account needs a line that begins with such a fact.
+func (k Kind) isResult() bool {
+	switch k {
+	case Violation, ForgetsPromise, ValueChosen, ValueChosenToo, Learns, Believes, SlotChosenToo:
+		return true
+	}
+	return false
+}
+
+// decidesSlot reports whether such a fact explains the content of a contested slot, or its voters.
+func (k Kind) decidesSlot() bool {
+	switch k {
+	case Recovers, TakesFreeSlot, FillsGap, IgnoresReport, SlotChosen, SkipsDuplicate, NewMembers:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,275 @@
+package narrator
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// maxNamedBatches is the number of batches of lost messages above which only the first is named.
+const maxNamedBatches = 3
+
+// maxMessagesPerLine is the number of messages that are told for one line of the scenario.
+const maxMessagesPerLine = 4
+
+// faultState is the state of the nodes and the network after the events that have been told.
+type faultState struct {
+	down           check.Set
+	unreachable    [trace.MaxNodes]check.Set // by sender
+	messagesByLine map[uint32]int
+	untoldLosses   int
+}
+
+// tellFault tells event i if it is a fault, a repair or a violation.
+func (n *narrator) tellFault(i int) {
+	r := &n.records[i]
+	switch r.Kind {
+	case trace.Crash:
+		n.down = n.down.With(r.Node)
+		// A spare that is stopped from the start has simply not been started yet.
+		if r.At > 0 || n.isByHand(r.Line) || !n.run.NodesWith(sim.Spare).Has(r.Node) {
+			n.addAction(i, n.fact(Happens, i))
+		}
+	case trace.Restart:
+		n.down = n.down.Without(r.Node)
+		n.addAction(i, n.fact(Happens, i))
+	case trace.Lose:
+		if n.isDeliberateLoss(r) && n.isWithinQuota(r) {
+			n.addAction(i, n.fact(Happens, i))
+		} else {
+			n.untoldLosses++
+		}
+	case trace.Duplicate:
+		if r.Line != 0 && n.isWithinQuota(r) {
+			n.addAction(i, n.fact(Happens, i))
+		}
+	case trace.Violation:
+		if n.isFirst(Violation, 0, r.Note) {
+			n.add(i, n.fact(Violation, i))
+		}
+	case trace.Note:
+		n.tellNote(i)
+	}
+}
+
+// isDeliberateLoss is false for random losses, which would crowd out everything else.
+func (n *narrator) isDeliberateLoss(r *trace.Record) bool {
+	// Each message about a single value can decide the run, so even an inevitable loss matters.
+	isInevitable := n.down.Has(r.To) || n.unreachable[r.From].Has(r.To)
+	return r.Line != 0 && (n.isSingleValue || !isInevitable)
+}
+
+// isWithinQuota counts a message that a line of the scenario interferes with. A rule such as `lose
+// every` can match each heartbeat of a long run.
+func (n *narrator) isWithinQuota(r *trace.Record) bool {
+	n.messagesByLine[r.Line]++
+	return n.isSingleValue || n.messagesByLine[r.Line] <= maxMessagesPerLine
+}
+
+func (n *narrator) tellNote(i int) {
+	r := &n.records[i]
+	switch {
+	case r.Node == trace.NoNode:
+	case n.changesLink(i):
+		n.tellLinkChange(i)
+	case n.hasNote(i, trace.Doubts):
+		n.add(i, n.fact(Happens, i))
+	case n.hasNote(i, trace.Holds) && n.isWithinQuota(r):
+		n.addAction(i, n.fact(Happens, i))
+	case n.log.Fact(r).Kind.IsInjected(), n.hasNote(i, trace.Wiped),
+		n.hasNote(i, trace.Pauses), n.hasNote(i, trace.Resumes):
+		n.addAction(i, n.fact(Happens, i))
+	}
+}
+
+func (n *narrator) changesLink(i int) bool {
+	return n.isNote(i, trace.Cuts) || n.isNote(i, trace.Mends)
+}
+
+// changesLinksTogether reports whether one step changes links at event i and at the next event.
+func (n *narrator) changesLinksTogether(i int) bool {
+	return i >= 0 && i+1 < len(n.records) && n.changesLink(i) && n.changesLink(i+1) &&
+		n.records[i].Line == n.records[i+1].Line && n.records[i].At == n.records[i+1].At
+}
+
+// tellLinkChange describes the resulting network at the last link that a step changes.
+func (n *narrator) tellLinkChange(i int) {
+	r := &n.records[i]
+	if n.hasNote(i, trace.Cuts) {
+		n.unreachable[r.From] = n.unreachable[r.From].With(r.To)
+	} else {
+		n.unreachable[r.From] = n.unreachable[r.From].Without(r.To)
+	}
+	if n.changesLinksTogether(i) {
+		return
+	}
+
+	f := n.fact(Happens, i)
+	parted, sides := n.sides()
+	switch {
+	case !n.changesLinksTogether(i - 1):
+	case parted == 0:
+		f.Kind = Healed
+	case len(sides) > 0 && parted.Len() == 2 && len(n.log.Nodes) > 2:
+		f.Kind = LinkCut
+		f.Nodes = parted
+	case len(sides) > 0:
+		f.Kind = Partitioned
+		f.Parts = sides
+		f.Nodes = (1<<len(n.log.Nodes) - 1) &^ parted
+	case n.isSameLink(i-1, i) && !n.changesLinksTogether(i-2):
+		f.Kind = LinkMended
+		if n.hasNote(i, trace.Cuts) {
+			f.Kind = LinkCut
+		}
+		f.Nodes = check.SetOf(r.From, r.To)
+	}
+	n.addAction(i, f)
+}
+
+// isSameLink reports whether two events concern the two directions of one link.
+func (n *narrator) isSameLink(i, k int) bool {
+	return n.records[i].From == n.records[k].To && n.records[i].To == n.records[k].From
+}
+
+// sides returns the nodes that have a cut link, and their sides if the cuts form a partition.
+func (n *narrator) sides() (parted check.Set, sides []Fact) {
+	for node, cut := range n.unreachable {
+		if cut != 0 {
+			parted = parted.With(trace.Node(node))
+		}
+	}
+
+	var placed check.Set
+	for node, cut := range n.unreachable {
+		if cut == 0 || placed.Has(trace.Node(node)) {
+			continue
+		}
+		side := parted &^ cut
+		for other := range n.unreachable {
+			if side.Has(trace.Node(other)) && n.unreachable[other] != parted&^side {
+				return parted, nil
+			}
+		}
+		placed |= side
+		sides = append(sides, Fact{Kind: Side, Nodes: side})
+	}
+	return parted, sides
+}
+
+// mergeLosses turns consecutive losses into one line, and likewise further copies of one message.
+func (n *narrator) mergeLosses() {
+	merged := n.Lines[:0]
+	for rest := n.Lines; len(rest) > 0; {
+		count := 1
+		for count < len(rest) && n.isSameMishap(&rest[0], &rest[count]) {
+			count++
+		}
+
+		line := rest[0]
+		if count > 1 && n.records[line.Event].Kind == trace.Lose {
+			line = rest[count-1]
+			line.Facts = []Fact{n.losses(rest[:count])}
+		}
+		merged = append(merged, line)
+		rest = rest[count:]
+	}
+	n.Lines = merged
+}
+
+func (n *narrator) isSameMishap(a, b *Line) bool {
+	if a.Facts[0].Kind != Happens || b.Facts[0].Kind != Happens || a.ByHand != b.ByHand {
+		return false
+	}
+	x, y := &n.records[a.Event], &n.records[b.Event]
+	isCopy := x.Kind == trace.Duplicate && x.From == y.From && x.To == y.To &&
+		n.label(a.Event) == n.label(b.Event)
+	return x.Kind == y.Kind && (x.Kind == trace.Lose || isCopy)
+}
+
+// losses groups lost messages into batches of equal ones that share their sender or receiver.
+func (n *narrator) losses(lines []Line) Fact {
+	f := Fact{Kind: Losses, Event: lines[len(lines)-1].Event, Count: len(lines)}
+	for _, line := range lines {
+		from := check.SetOf(n.records[line.Event].From)
+		to := check.SetOf(n.records[line.Event].To)
+		at := slices.IndexFunc(f.Parts, func(batch Fact) bool {
+			return (batch.Nodes == from || batch.Receivers == to) &&
+				n.label(batch.Event) == n.label(line.Event)
+		})
+
+		switch {
+		case at >= 0:
+			f.Parts[at].Nodes |= from
+			f.Parts[at].Receivers |= to
+		case len(f.Parts) < maxNamedBatches:
+			f.Parts = append(f.Parts, Fact{Kind: LostBatch, Event: line.Event, Nodes: from, Receivers: to})
+		default:
+			f.Kind = ManyLosses
+		}
+	}
+	if f.Kind == ManyLosses {
+		f.Parts = f.Parts[:1]
+	}
+	return f
+}
+
+// consequences are the properties that say best what went wrong. Others, such as a broken promise,
+// only lead to them.
+var consequences = []string{"chosen-once", "agree"}
+
+func (n *narrator) findFailure() {
+	worst, worstRank := none, 0
+	for i := range n.records {
+		if n.records[i].Kind != trace.Violation {
+			continue
+		}
+		rank := slices.Index(consequences, n.log.Names.Text(n.records[i].Note))
+		if rank < 0 {
+			rank = len(consequences)
+		}
+		if worst == none || rank < worstRank {
+			worst, worstRank = i, rank
+		}
+	}
+	if worst != none {
+		n.Failure = new(n.fact(Violation, worst))
+		return
+	}
+
+	// Some violations have no record.
+	for _, result := range n.run.Judge.Results(nil) {
+		if result.Status == check.Breaks {
+			n.Failure = &Fact{Kind: Violation, Event: none, Finding: &result.Finding}
+			return
+		}
+	}
+}
+
+// dropRepeatedFailure removes the violations that repeat the failure, which is stated separately.
+func (n *narrator) dropRepeatedFailure() {
+	if n.Failure == nil || n.Failure.Event == none {
+		return
+	}
+	worst := n.Failure.Event
+	// Without another line about its step, the account would not show when the run fails.
+	isTold := slices.ContainsFunc(n.Lines, func(l Line) bool {
+		return int(n.stepStart[worst]) <= l.Event && l.Event < worst &&
+			n.records[l.Event].Kind != trace.Violation
+	})
+
+	n.Lines = slices.DeleteFunc(n.Lines, func(l Line) bool {
+		if l.Facts[0].Kind != Violation {
+			return false
+		}
+		// Two properties can fail with the same finding.
+		if l.Facts[0].Value == n.Failure.Value {
+			return l.Event != worst || isTold
+		}
+		// Once two values are chosen, these properties only say so again in other words.
+		return n.hasNote(worst, "chosen-once") &&
+			(n.hasNote(l.Event, "safe-proposal") || n.hasNote(l.Event, "agree"))
+	})
+}

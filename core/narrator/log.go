@@ -1,0 +1,243 @@
+package narrator
+
+import (
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// A logTeller tells a run in which the nodes vote on a command for each slot. It reads the trace
+// twice, because the importance of an event depends on what follows: a proposal needs no line of
+// its own if it is simply chosen.
+type logTeller struct {
+	*narrator
+	rejectionState
+	format promiseFormat
+
+	// These describe the whole run.
+	attempts      map[ballotAt]*attempt // the latest with each ballot
+	attemptAt     map[int]*attempt      // by the event that starts it, or that makes a leader
+	owners        map[int64]trace.Node  // by ballot
+	memberChanges map[slotBallot]trace.MemberChange
+	proposals     map[proposalKey]*proposal
+	slots         map[int64]*slotHistory
+	votes         map[slotAt]events
+	executions    map[slotAt]events
+	amnesias      [trace.MaxNodes]events // at which each node loses all its votes
+
+	// These describe the events that have been read so far.
+	highestLearned   [trace.MaxNodes]int64
+	highestVotedSlot int64
+	newestMembersAt  int64 // the first slot of the newest configuration
+	leaders          int   // how many elections have succeeded
+	gotSnapshot      check.Set
+}
+
+type slotAt struct {
+	node trace.Node
+	slot int64
+}
+
+type slotBallot struct{ slot, ballot int64 }
+
+func newLogTeller(n *narrator) *logTeller {
+	t := &logTeller{
+		narrator:       n,
+		rejectionState: n.indexRejections(),
+		format:         promiseFormats[n.run.Protocol.Name],
+		attempts:       map[ballotAt]*attempt{},
+		attemptAt:      map[int]*attempt{},
+		owners:         map[int64]trace.Node{},
+		memberChanges:  map[slotBallot]trace.MemberChange{},
+		proposals:      map[proposalKey]*proposal{},
+		slots:          map[int64]*slotHistory{},
+		votes:          map[slotAt]events{},
+		executions:     map[slotAt]events{},
+	}
+	for _, c := range n.log.MemberChanges {
+		t.memberChanges[slotBallot{c.Slot, c.Ballot}] = c
+	}
+	for i := range n.records {
+		t.indexEvent(i)
+		t.trackLearning(i)
+	}
+	clear(t.highestLearned[:])
+	return t
+}
+
+func (t *logTeller) indexEvent(i int) {
+	r := &t.records[i]
+	here := ballotAt{r.Node, r.Ballot}
+	switch {
+	case t.isNote(i, trace.Round):
+		a := &attempt{node: r.Node, lead: never, promises: make([][]promisePart, len(t.log.Nodes))}
+		t.attempts[here] = a
+		t.attemptAt[i] = a
+		t.owners[r.Ballot] = r.Node
+	case r.Kind == trace.Lead:
+		t.owners[r.Ballot] = r.Node
+		if a := t.attempts[here]; a != nil {
+			a.lead = i
+			a.highestVotedSlot = t.highestVotedSlot
+			t.attemptAt[i] = a
+		}
+	case r.Kind == trace.Promise:
+		t.indexPromise(i, r.Node)
+	case t.isMessage(i, trace.Send, "promise"), t.isMessage(i, trace.Deliver, "promise"):
+		t.indexPromise(i, r.To)
+	case t.isProposal(i):
+		t.indexProposal(i)
+	// The servers of rounds write nothing to their disks.
+	case t.isNote(i, trace.Wiped), r.Kind == trace.Restart && t.format == wholeLog:
+		t.amnesias[r.Node] = append(t.amnesias[r.Node], i)
+	case r.Kind == trace.Execute:
+		key := slotAt{r.Node, r.Slot}
+		t.executions[key] = append(t.executions[key], i)
+	}
+}
+
+// trackLearning follows the highest slot that each node knows to be chosen.
+func (t *logTeller) trackLearning(i int) {
+	switch r := &t.records[i]; {
+	case r.Kind == trace.Chosen || r.Kind == trace.Execute:
+		t.highestLearned[r.Node] = max(t.highestLearned[r.Node], r.Slot)
+	case r.Kind == trace.Crash && (t.format == slotRanges || t.format == wholeLog):
+		t.highestLearned[r.Node] = 0 // after a restart, it records again what it still knows
+	case t.isNote(i, trace.Wiped):
+		t.highestLearned[r.Node] = 0
+	}
+}
+
+func (t *logTeller) tell(i int) {
+	t.tellFault(i)
+	t.tellCommand(i)
+
+	r := &t.records[i]
+	switch {
+	case t.isNote(i, trace.Round):
+		t.tellElection(i)
+	case r.Kind == trace.Lead:
+		t.tellLeader(i)
+	case t.isNote(i, trace.Refuses):
+		// Only a running leader or candidate has something to lose.
+		if r.VBallot > r.Ballot && t.format != oneSlot && !t.down.Has(r.To) {
+			t.tellOvertaken(i, &t.rejectionState)
+		}
+	case t.isProposal(i):
+		t.tellSlot(i)
+	case r.Kind == trace.Chosen:
+		t.slot(r.Slot).learn(r)
+		t.tellDuplicate(i)
+	case r.Kind == trace.Execute:
+		t.tellUnchosenExecution(i)
+		t.tellDuplicate(i)
+	case r.Kind == trace.Configure && t.isFirst(NewMembers, r.Slot, r.Value):
+		f := t.fact(NewMembers, i)
+		f.Nodes = t.membersOf(i)
+		t.newestMembersAt = max(t.newestMembersAt, r.Slot)
+		t.explain(i, f)
+	case t.isMessage(i, trace.Deliver, "snapshot"):
+		t.tellSnapshot(i)
+	case r.Kind == trace.Write && t.hasNote(i, "snapshot"):
+		// A witness has no log, and a server that has received a snapshot only stores it.
+		hasEntries := t.highestLearned[r.Node] > 0 && !t.gotSnapshot.Has(r.Node)
+		if hasEntries && t.isFirst(TakesSnapshot, int64(r.Node), 0) {
+			t.extend(i, t.byNode(TakesSnapshot, i))
+		}
+	}
+	t.trackLearning(i)
+}
+
+// explain adds a line, and a caption that replaces the event's own description.
+func (t *logTeller) explain(i int, facts ...Fact) {
+	t.add(i, facts...)
+	t.caption(i, false, facts...)
+}
+
+// tellElection tells the start of a ballot if a visitor has asked for it, or if it fails.
+func (t *logTeller) tellElection(i int) {
+	r := &t.records[i]
+	a := t.attemptAt[i]
+	f := t.fact(StartsElection, i)
+	switch {
+	case t.format == oneSlot: // there are no leaders
+	case t.isByHand(r.Line):
+		t.addAction(i, f)
+	case a.lead != never || t.isInFlight(i, 2):
+	// A node that is cut off would fail again and again.
+	case t.isFirst(FailsElection, int64(t.leaders), trace.Value(r.Node)):
+		f.Kind = FailsElection
+		f.Quorum = t.promisers(a, never)
+		t.add(i, f)
+	}
+}
+
+// isInFlight reports whether a live run has not yet had the time, since event i, for a number of
+// messages in a row.
+func (t *logTeller) isInFlight(i int, hops int64) bool {
+	h := &t.run.Scenario.Header
+	due := t.records[i].At + hops*int64(h.Network.Delay.Hi+h.DiskSync)
+	return !t.run.Ended() && !t.run.Searching() && int64(t.run.World.Now) <= due
+}
+
+func (t *logTeller) tellLeader(i int) {
+	t.leaders++
+	f := t.fact(Leads, i)
+	if a := t.attemptAt[i]; a != nil {
+		f.Quorum = t.promisers(a, i)
+	}
+	t.explain(i, f)
+}
+
+func (t *logTeller) tellSnapshot(i int) {
+	r := &t.records[i]
+	t.gotSnapshot = t.gotSnapshot.With(r.Node)
+	if !t.isFirst(GetsSnapshot, r.Slot, trace.Value(r.Node)) {
+		return
+	}
+	f := t.fact(GetsSnapshot, i)
+	f.Peer = r.From
+	if t.slot(r.Slot).learnedBy.Has(r.Node) && r.Slot < t.highestLearned[r.Node] {
+		f.Kind = GetsOldSnapshot
+	}
+	t.explain(i, f)
+}
+
+// tellDuplicate tells the first node that passes a command's second slot without executing it.
+// Event i learns or executes that command.
+func (t *logTeller) tellDuplicate(i int) {
+	r := &t.records[i]
+	c := t.command(r.Value)
+	if len(c.choices) < 2 || !c.executedBy.Has(r.Node) {
+		return
+	}
+
+	first := c.choices[0].Slot
+	for _, choice := range c.choices {
+		first = min(first, choice.Slot)
+	}
+	for _, choice := range c.choices {
+		slot := choice.Slot
+		hasPassed := t.slot(slot).learnedBy.Has(r.Node) && t.slot(slot-1).learnedBy.Has(r.Node)
+		skips := slot > first && len(t.executions[slotAt{r.Node, slot}]) == 0 &&
+			len(t.executions[slotAt{r.Node, first}].before(i+1)) > 0
+		if hasPassed && skips && t.isFirst(SkipsDuplicate, slot, r.Value) {
+			f := about(SkipsDuplicate, i, r.Node, Entry{Slot: slot, Value: r.Value})
+			f.Slot = first
+			t.explain(i, f)
+		}
+	}
+}
+
+// tellUnchosenExecution tells the first node that executes a command before it is chosen.
+func (t *logTeller) tellUnchosenExecution(i int) {
+	r := &t.records[i]
+	for _, choice := range t.command(r.Value).choices {
+		if choice.Slot == r.Slot && choice.Event < i {
+			return
+		}
+	}
+	if t.isFirst(ExecutesUnchosen, r.Slot, r.Value) {
+		t.command(r.Value).isNotable = true
+		t.explain(i, t.fact(ExecutesUnchosen, i))
+	}
+}

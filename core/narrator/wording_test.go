@@ -1,0 +1,87 @@
+package narrator
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/check"
+)
+
+// These are the only tests that depend on the words of an account.
+
+func TestEveryKindOfFactMakesASentence(t *testing.T) {
+	r := tell(t, primaryOrder)
+	entries := []Entry{{Slot: 1, Value: 1}}
+	for kind := range numKinds {
+		f := r.fact(Happens)
+		f.Kind = kind
+		f.Value, f.Entries, f.Nodes = 1, entries, check.SetOf(0)
+		f.Parts = []Fact{{Kind: ItsEntry, Entries: entries}}
+		require.Regexp(t, `^[^{}<>\[\]\x00]+\.$`, r.Text(f))
+	}
+}
+
+func TestEachAccountOfTheLibraryIsValidJSONWithoutGaps(t *testing.T) {
+	forEachLibraryRun(t, func(r *toldRun) {
+		text := r.AppendJSON(nil)
+		require.True(t, json.Valid(text), r.name)
+		for _, gap := range []string{"  ", " .", " ,", "()", `\u0000`} {
+			require.NotContains(t, string(text), gap, r.name)
+		}
+	})
+}
+
+func TestWordsOfALog(t *testing.T) {
+	r := tell(t, primaryOrder)
+	require.Equal(t, `S1 becomes the leader with ballot 1, which S1 and S2 have promised.
+The network is partitioned into S1 C1 C2 | S2 S3 C3 C4.
+S1 proposes apple and banana for slots 1 and 2 in ballot 1. Only S1 votes for them in this ballot.
+S1 crashes.
+S2 becomes the leader with ballot 5, which S2 and S3 have promised.
+S2 proposes cherry for slot 1 in ballot 5, because S2 and S3 reported no vote there. `+
+		`S1 accepted apple in ballot 1, but is not in this quorum.
+Now cherry is chosen in slot 1, because a quorum (S2 and S3) has accepted it in ballot 5. `+
+		`So apple loses its slot, and is not chosen in any other.
+S2 crashes.
+The network is healed.
+S1 restarts from its disk.
+S3 becomes the leader with ballot 9, which S1 and S3 have promised.
+S3 recovers cherry in slot 1, because S3 reported accepting it in ballot 5, the highest ballot that S1 and S3 `+
+		`reported there. That replaces apple, which S1 accepted in the lower ballot 1.
+S3 recovers banana in slot 2, because S1 reported accepting it in ballot 1, the highest ballot that S1 and S3 `+
+		`reported there.
+Now banana is chosen in slot 2, because a quorum (S1 and S3) has accepted it in ballot 9.
+Without a rival, date is chosen in slot 3.`, r.words())
+	require.Equal(t, "The log holds cherry, banana and date in slots 1 to 3. "+
+		"The clients get replies to 1 of their 4 commands. At the end, S2 is down.", r.Text(r.Ending...))
+}
+
+func TestWordsOfAMissingRule(t *testing.T) {
+	r := tell(t, byHand("disk=none", tea, teaIsChosen, "restart A2", milk, milkIsChosen))
+	cause := r.causes()[0]
+	require.Equal(t, "A2 restarts, and has forgotten its promise for ballot 1 and its vote for tea in ballot 1. "+
+		"With the rule in place, A2 would have remembered its vote.", r.Text(cause.Facts[0], *cause.Remedy))
+}
+
+func TestWordsAgreeWithYouAndWithNumberedNodes(t *testing.T) {
+	text := byHand("", tea, "deliver accept P1 -> A2", milk, "crash P2", "restart A2")
+	r := tell(t, strings.NewReplacer("P1..P3", "P1 You", "P2", "You", "A1..A3", "1 2 3", "A", "").Replace(text))
+	require.Equal(t, `P1 proposes tea.
+You propose milk.
+You adopt tea instead of your own milk, because node 2 reported accepting tea in ballot 1, the highest ballot reported.
+You crash.
+Node 2 crashes.
+Node 2 restarts from its disk, with its promise for ballot 2 and its vote for tea in ballot 1.`, r.words())
+}
+
+func TestLongListsCountTheRest(t *testing.T) {
+	var entries []Entry
+	for _, slot := range []int64{12, 1, 2, 3, 5, 6, 8, 9, 10, 11} {
+		entries = append(entries, Entry{Slot: slot})
+	}
+	require.Equal(t, "slots 1 to 3, 5, 6 and 8 to 12", slotsText(entries))
+	require.Equal(t, "a, b and 5 more", listOf([]string{"a", "b"}, 5))
+}
