@@ -1,8 +1,6 @@
 package node
 
 import (
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -21,10 +19,6 @@ const (
 	// changes that writes have created. A larger debt is spread over several batches, so that no
 	// batch delays clients for much longer than those writes did.
 	maxOwedSweepsAtOnce = 1024
-	// minFreedVersionsForGC is how many versions a compaction must free for the node to return
-	// memory to the operating system at once. For fewer, the next regular garbage collection is
-	// soon enough.
-	minFreedVersionsForGC = 1 << 17
 	// revisionCompactionInterval is the compaction interval with Config.KeepRevisions, and
 	// maxCompactionInterval is the longest interval with Config.KeepFor. Both values are the same
 	// as etcd's.
@@ -41,12 +35,10 @@ const (
 // the revisions, so that a new leader can continue the schedule.
 type compactor struct {
 	schedule compactionSchedule
-	garbage  compactedGarbage
 
-	sweepPending        bool       // commands that free compacted versions may still be pending
-	lastSweepAt         paxos.Time // when they were proposed
-	nextSweepAt         paxos.Time // the earliest time for the next ones
-	versionsBeforeSweep int64      // 0 unless compacted versions are being freed
+	sweepPending bool       // commands that free compacted versions may still be pending
+	lastSweepAt  paxos.Time // when they were proposed
+	nextSweepAt  paxos.Time // the earliest time for the next ones
 }
 
 // tick returns the compaction commands that the leader should propose now, and the time at which to
@@ -56,10 +48,6 @@ func (c *compactor) tick(
 ) (commands [][]byte, next paxos.Time) {
 	now := v.Now
 	stats := &state.stats
-	c.releaseMemory(stats.Versions, state.compactionInProgress)
-	if c.garbage.collectionDue(stats.Bytes, state.compactionInProgress) {
-		go runtime.GC()
-	}
 
 	rev := c.schedule.dueRevision(now, stats.Revision, v.Leads)
 	if rev > max(stats.CompactRevision, 0) {
@@ -90,20 +78,6 @@ func (c *compactor) tick(
 
 func compactCommand(rev int64) []byte {
 	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpCompact, Revision: rev})
-}
-
-// releaseMemory returns memory to the operating system after a compaction has freed many versions.
-// Otherwise the garbage collector would run only after the heap has doubled, or after two minutes.
-func (c *compactor) releaseMemory(versions int64, sweeping bool) {
-	switch {
-	case sweeping:
-		c.versionsBeforeSweep = max(c.versionsBeforeSweep, versions)
-	case c.versionsBeforeSweep > 0:
-		if c.versionsBeforeSweep-versions >= minFreedVersionsForGC {
-			go debug.FreeOSMemory()
-		}
-		c.versionsBeforeSweep = 0
-	}
 }
 
 // compactionSchedule decides when to compact and at which revision. As in etcd, it retains either a

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"runtime/debug"
 	"time"
 
@@ -39,7 +40,9 @@ func (n *Node) releaseMemory(ctx context.Context) error {
 	done := make(chan struct{})
 	n.cfg.Env.Go(func() {
 		defer close(done)
-		n.repackIfWorthwhile(n.engine.Context())
+		if err := n.repackIfWorthwhile(n.engine.Context()); errors.Is(err, errStoreInUse) {
+			n.cfg.Logger.Warn("defrag has not freed all memory of deleted values", "because", err)
+		}
 		debug.FreeOSMemory()
 	})
 

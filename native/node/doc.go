@@ -24,7 +24,8 @@
 //	executing a command in the store                  store.go       Apply
 //	describing the store's commands to the engine     codec.go       Format
 //	enforcing the quota and raising alarms            space.go       refuseIfNoSpace
-//	compacting history and freeing its memory         compaction.go  tick
+//	compacting history                                compaction.go  tick
+//	collecting, repacking and releasing memory        memory.go      tendMemory
 //	sending a large command in parts                  parts.go       proposeInParts
 //	choosing the ID of a new lease                    grant.go       grantWithRandomID
 //	batching lease renewals                           keepalive.go   runLeaseRenewalBatch

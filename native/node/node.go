@@ -27,6 +27,7 @@ type Node struct {
 	estimates *estimateTurns
 	early     earlyCompactor
 	repacker  repacker
+	memory    memoryKeeper
 
 	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
@@ -65,6 +66,9 @@ func Open(c Config) (*Node, error) {
 	n.machine.costLimits = newWriteCostLimits(&c)
 	n.machine.compactor.schedule = newCompactionSchedule(&c, 0)
 	n.machine.onBatchApplied = n.metrics.observeApply
+	// A simulation must not depend on the heap of the process that runs it.
+	n.memory.enabled = c.engineConfig().Env == nil
+	n.memory.planner.ownsProcess = c.OwnsProcess
 
 	cfg.OnSync = n.metrics.observeFsync
 	cfg.OnPing = n.metrics.observeRoundTrip

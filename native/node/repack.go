@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"runtime"
-	"runtime/metrics"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,10 +18,11 @@ const (
 	repackBatches       = 64
 	minRepackBatchBytes = 2 << 20
 	// While a snapshot or a long read keeps the originals alive, the copies may take
-	// maxPinnedBatches. The repack then pauses, at most maxRepackPauses times in a row.
+	// maxPinnedBatches. The repack then pauses, each time for twice as long, because every check
+	// costs a collection. It gives up after about 25 s.
 	maxPinnedBatches = 4
-	repackPause      = time.Second
-	maxRepackPauses  = 30
+	firstRepackPause = 100 * time.Millisecond
+	maxRepackPauses  = 8
 )
 
 var (
@@ -29,30 +30,23 @@ var (
 	errStoreReplaced = errors.New("a snapshot has replaced the store")
 )
 
-// heapUsage is a measurement of the process's heap, in bytes.
-type heapUsage struct {
-	live int64
-	gaps int64 // unused memory among live objects, which only objects of the same size can use
-}
-
-// measureHeap collects garbage, and then measures the heap.
-func measureHeap() heapUsage {
-	runtime.GC()
-	s := [...]metrics.Sample{
-		{Name: "/gc/heap/live:bytes"},
-		{Name: "/memory/classes/heap/unused:bytes"},
-	}
-	metrics.Read(s[:])
-	return heapUsage{live: int64(s[0].Value.Uint64()), gaps: int64(s[1].Value.Uint64())}
-}
-
 // A repacker frees the memory that deleted values have left among the others.
 type repacker struct {
 	mu      sync.Mutex       // held throughout a repack
 	measure func() heapUsage // nil for measureHeap
 	// lastingGaps is the size of the gaps after the last repack. They are not the store's, so
 	// another repack would not close them either.
-	lastingGaps int64
+	lastingGaps atomic.Int64
+}
+
+// closableGaps notes the size of the heap's gaps, and returns the part that a repack may close.
+func (r *repacker) closableGaps(gaps int64) int64 {
+	lasting := r.lastingGaps.Load()
+	if gaps < lasting { // they have not lasted after all
+		r.lastingGaps.CompareAndSwap(lasting, gaps)
+		return 0
+	}
+	return gaps - lasting
 }
 
 func (r *repacker) measureHeap() heapUsage {
@@ -63,27 +57,25 @@ func (r *repacker) measureHeap() heapUsage {
 }
 
 // repackIfWorthwhile moves the store's values closer together, unless that would free little.
-func (n *Node) repackIfWorthwhile(ctx context.Context) {
+func (n *Node) repackIfWorthwhile(ctx context.Context) error {
 	r := &n.repacker
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	before := r.measureHeap()
-	r.lastingGaps = min(r.lastingGaps, before.gaps)
-	if before.gaps-r.lastingGaps < max(minRepackGainBytes, before.live/repackGainDivisor) {
-		return
+	if r.closableGaps(before.gaps) < max(minRepackGainBytes, before.live/repackGainDivisor) {
+		return nil
 	}
 
 	began := time.Now()
-	switch err := n.repack(ctx, before.live); {
-	case err == nil:
-		r.lastingGaps = r.measureHeap().gaps
-		n.cfg.Logger.Info("the values were moved closer together",
-			"freed_mib", max(before.gaps-r.lastingGaps, 0)>>20, "took", time.Since(began))
-	case errors.Is(err, errStoreInUse):
-		n.cfg.Logger.Warn("defrag has not freed all memory of deleted values; run it again later",
-			"because", err)
+	if err := n.repack(ctx, before.live); err != nil {
+		return err
 	}
+	after := r.measureHeap()
+	r.lastingGaps.Store(after.gaps)
+	n.cfg.Logger.Info("the values were moved closer together",
+		"freed_mib", max(before.gaps-after.gaps, 0)>>20, "took", time.Since(began))
+	return nil
 }
 
 // repack runs all steps of a repack. liveBytes is the size of the live heap.
@@ -120,7 +112,7 @@ func (n *Node) repack(ctx context.Context, liveBytes int64) error {
 			if pauses == maxRepackPauses {
 				return errStoreInUse
 			}
-			_ = n.engine.Wait(ctx, nil, repackPause) // interruption reports a stop
+			_ = n.engine.Wait(ctx, nil, firstRepackPause<<pauses) // interruption reports a stop
 		}
 		if err := interruption(); err != nil {
 			return err

@@ -41,6 +41,7 @@ func (m *runningStateMachine) Tick(v base.View) (commands [][]byte, next paxos.T
 		m.nextUpkeepAt = v.Now + base.StatusPeriod/2
 		m.node.saveHistoryAge(v.Now, false)
 		m.node.reclaimSpace()
+		m.node.tendMemory(v.Now)
 	}
 	// No further batch will wake the subscribers of a node that a rival has stopped.
 	if v.Leader == paxos.NoNode && errors.Is(m.node.engine.CheckServing(), base.ErrRival) {

@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"time"
 
 	"github.com/synodlab/synod/native/internal/sysmem"
 )
@@ -29,34 +28,13 @@ const (
 	// none. A large store's garbage is therefore also limited to garbagePerScannedByte times that
 	// memory, but to no less than cheapGCPercent of the live heap.
 	garbagePerScannedByte, cheapGCPercent = 4, 5
-	// maxIdleGarbageBytes is how much garbage an idle node may keep.
-	maxIdleGarbageBytes = 16 << 20
-	// The node's allocations are checked at the interval idleCheckInterval. It counts as idle if it
-	// has allocated at most maxIdleAllocBytes since the last check. After idleChecksBeforeGC idle
-	// checks in a row, it releases memory.
-	maxIdleAllocBytes  = 4 << 20
-	idleCheckInterval  = time.Second
-	idleChecksBeforeGC = 3
-	// Releasing memory takes at most 1/memoryReleaseBackoffFactor of the time.
-	memoryReleaseBackoffFactor = 100
 )
-
-// memoryReleaser returns unused memory to the operating system when the node becomes idle.
-type memoryReleaser struct {
-	trimBuffers           func() // drops the buffers that only a busy node needs
-	freeOSMemory          func() // collects garbage, and returns free memory to the system
-	wasBusy               bool   // the node has been busy since memory was last released
-	consecutiveIdleChecks int    // consecutive idle checks
-	lastAllocatedBytes    uint64 // total bytes allocated at the last check
-	earliestReleaseAt     time.Time
-}
 
 // memoryUsage is a sample of the runtime's memory statistics, in bytes.
 type memoryUsage struct {
-	allocatedBytes   uint64 // total since the process started
-	liveBytes        uint64 // in use at the last collection
-	scannedBytes     uint64 // heap, stacks and variables that may hold pointers
-	reclaimableBytes uint64 // garbage, plus free memory not yet returned to the system
+	allocatedBytes uint64 // total since the process started
+	liveBytes      uint64 // in use at the last collection
+	scannedBytes   uint64 // heap, stacks and variables that may hold pointers
 }
 
 // tuneGC limits garbage until ctx is done, and makes the collector work harder near a
@@ -67,21 +45,6 @@ func tuneGC(ctx context.Context) {
 	}
 	if limit := sysmem.Limit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(limit - limit/10)
-	}
-}
-
-// releaseMemoryLoop periodically releases unused memory until ctx is done.
-func releaseMemoryLoop(ctx context.Context, trim func()) {
-	m := memoryReleaser{trimBuffers: trim, freeOSMemory: freeOSMemory, wasBusy: true}
-	ticker := time.NewTicker(idleCheckInterval)
-	defer ticker.Stop()
-	for {
-		m.releaseIfIdle(time.Now(), readMemoryUsage())
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
 	}
 }
 
@@ -148,42 +111,16 @@ func gcPercentForHeap(live uint64) int {
 	return int(min(max(minGCTriggerBytes*100/live/step*step, least), most))
 }
 
-// releaseIfIdle releases memory if the node was busy and is now idle, or if an idle node has slowly
-// accumulated a lot of garbage.
-func (m *memoryReleaser) releaseIfIdle(now time.Time, u memoryUsage) {
-	busy := u.allocatedBytes-m.lastAllocatedBytes > maxIdleAllocBytes
-	m.lastAllocatedBytes = u.allocatedBytes
-	if busy {
-		m.wasBusy = true
-		m.consecutiveIdleChecks = 0
-		return
-	}
-	m.consecutiveIdleChecks++
-	if m.consecutiveIdleChecks < idleChecksBeforeGC || now.Before(m.earliestReleaseAt) ||
-		(!m.wasBusy && u.reclaimableBytes < maxIdleGarbageBytes) {
-		return
-	}
-	m.wasBusy = false
-	m.consecutiveIdleChecks = 0
-	m.trimBuffers()
-	began := time.Now()
-	m.freeOSMemory()
-	m.earliestReleaseAt = now.Add(memoryReleaseBackoffFactor * time.Since(began))
-}
-
 func readMemoryUsage() memoryUsage {
 	s := [...]metrics.Sample{
-		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/heap/allocs:bytes"},
+		{Name: "/gc/heap/live:bytes"},
 		{Name: "/gc/scan/total:bytes"},
 	}
 	metrics.Read(s[:])
-	live := s[1].Value.Uint64()
-	objects := s[2].Value.Uint64()
 	return memoryUsage{
-		allocatedBytes:   s[0].Value.Uint64(),
-		liveBytes:        live,
-		scannedBytes:     s[4].Value.Uint64(),
-		reclaimableBytes: max(objects, live) - live + s[3].Value.Uint64(),
+		allocatedBytes: s[0].Value.Uint64(),
+		liveBytes:      s[1].Value.Uint64(),
+		scannedBytes:   s[2].Value.Uint64(),
 	}
 }

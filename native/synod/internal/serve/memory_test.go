@@ -2,40 +2,9 @@ package serve
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
-
-func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
-	released, trimmed, now := 0, 0, time.Unix(0, 0)
-	m := memoryReleaser{trimBuffers: func() { trimmed++ }, freeOSMemory: func() { released++ }}
-	u := memoryUsage{}
-	poll := func(times int, allocated, reclaimable uint64) {
-		for range times {
-			now = now.Add(idleCheckInterval)
-			u.allocatedBytes += allocated
-			u.reclaimableBytes = reclaimable
-			m.releaseIfIdle(now, u)
-		}
-	}
-	poll(100, 1<<20, 1<<20)
-	require.Zero(t, released, "there was no work")
-	poll(100, 100<<20, 1<<30)
-	require.Zero(t, released, "there still is")
-	poll(idleChecksBeforeGC-1, 0, 1<<30)
-	require.Zero(t, released, "it may be a pause")
-	poll(100, 1<<20, 1<<20)
-	require.Equal(t, 1, released)
-	poll(2*idleChecksBeforeGC, 1<<20, 2*maxIdleGarbageBytes)
-	require.Equal(t, 3, released, "garbage that comes together slowly")
-	require.Equal(t, released, trimmed)
-	m.earliestReleaseAt = now.Add(time.Minute)
-	poll(50, 0, 2*maxIdleGarbageBytes)
-	require.Equal(t, 3, released, "to give it back took long")
-	poll(20, 0, 2*maxIdleGarbageBytes)
-	require.Greater(t, released, 3)
-}
 
 func TestGCRunsNoMoreOftenForASmallStoreThanALargeOne(t *testing.T) {
 	for live, percent := range map[uint64]int{

@@ -121,7 +121,6 @@ func (sc *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 		fmt.Fprintln(out, s.startupLine())
 		sc.prepareForRestarts(s)
 	}
-	go releaseMemoryLoop(ctx, s.node.Trim)
 	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.startupLine())
 
 	restartable := make(chan struct{})

@@ -55,7 +55,9 @@ func (f *storeLimitFlags) requestLimits() (etcd.Limits, error) {
 
 // applyToNodeConfig validates the flags that the node enforces, and copies them into c.
 func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
-	c.QuotaBytes, c.MemoryBytes = int64(f.quotaBytes), sysmem.Limit()
+	c.QuotaBytes = int64(f.quotaBytes)
+	c.MemoryBytes = sysmem.Limit()
+	c.OwnsProcess = true
 	if f.maxWriteWork < 0 {
 		return fmt.Errorf("--max-write-work %v: must not be negative", f.maxWriteWork)
 	}
