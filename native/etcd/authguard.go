@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/revtime"
 )
 
 // accessRule specifies who may call a method while authentication is enabled.
@@ -72,6 +73,7 @@ var accessRules = map[string]accessRule{
 	"/etcdserverpb.Maintenance/Alarm":      allowRootAfterCatchUp,
 	"/etcdserverpb.Maintenance/MoveLeader": allowRootAfterCatchUp,
 	membersRPCPath:                         allowRootAfterCatchUp,
+	revtime.Method:                         allowAnyUser,
 
 	"/etcdserverpb.Auth/Authenticate": allowAnyone,
 	"/etcdserverpb.Auth/AuthStatus":   allowAnyone,

@@ -152,7 +152,7 @@ func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 			require.Contains(t, firstReply(t.Context(), conn, method, r), "name is empty", method)
 			require.Contains(t, firstReply(stale, conn, method, r), "invalid auth token", method)
 			got := firstReply(ann, conn, method, r)
-			if name == "Status" || name == "MemberList" || name == "LeaseGrant" {
+			if name == "Status" || name == "MemberList" || name == "LeaseGrant" || name == "Times" {
 				require.NotContains(t, got, "rpc error", method)
 			} else {
 				require.Contains(t, got, "permission denied", method)

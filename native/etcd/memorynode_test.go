@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/internal/revtime"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -201,6 +202,8 @@ func (n *memoryNode) TryQuery(command []byte) (kv.Response, bool) {
 }
 
 func (n *memoryNode) CompactionHorizon() int64 { return n.Stats().CompactRevision }
+
+func (n *memoryNode) RevisionTimes() (revtime.Marks, time.Time) { return nil, time.Now() }
 
 func (n *memoryNode) members() []Member {
 	n.mu.Lock()

@@ -9,6 +9,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/internal/revtime"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -32,6 +33,7 @@ type Node interface {
 	Stats() kv.Stats
 	FollowEvents(ctx context.Context, onStore func(*kv.Store), onEvents func([]kv.Event)) error
 	CompactionHorizon() int64
+	RevisionTimes() (revtime.Marks, time.Time)
 	AwaitCompaction(context.Context) error
 	Defragment(context.Context) error
 	CountBackup()

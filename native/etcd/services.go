@@ -63,6 +63,7 @@ func (s *maintenanceServer) register(r grpc.ServiceRegistrar) {
 		withServerStreamMethod[pb.SnapshotResponse]("Snapshot", s.Snapshot),
 	)
 	registerService(r, "synod.Backups", s, withUnaryMethod("Report", s.reportBackup))
+	registerService(r, "synod.History", s, withUnaryMethod("Times", s.reportTimes))
 	registerService(r, "synod.Space", s, withUnaryMethod("Usage", s.measureUsage))
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/revtime"
 )
 
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
@@ -28,6 +29,7 @@ type Node struct {
 	early     earlyCompactor
 	repacker  repacker
 	memory    memoryKeeper
+	times     revisionTimes
 
 	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
@@ -94,6 +96,7 @@ func Open(c Config) (*Node, error) {
 	n.quota.countsOverhead.Store(n.engine.HasSideFile(datafile.Quota))
 	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, datafile.Alarm)
 	n.loadHistoryAge()
+	n.times.resume(loadSideFile[revtime.Marks](n, datafile.Times), n.Stats().Revision)
 
 	n.engine.Run()
 	return n, nil
@@ -104,6 +107,7 @@ func Open(c Config) (*Node, error) {
 // node, Close returns that error.
 func (n *Node) Close() error {
 	n.saveHistoryAge(n.cfg.Now(), true)
+	n.saveRevisionTimes(true)
 	return n.engine.Close()
 }
 

@@ -40,6 +40,7 @@ func (m *runningStateMachine) Tick(v base.View) (commands [][]byte, next paxos.T
 	if v.Now >= m.nextUpkeepAt { // a busy node ticks after every batch
 		m.nextUpkeepAt = v.Now + base.StatusPeriod/2
 		m.node.saveHistoryAge(v.Now, false)
+		m.node.saveRevisionTimes(false)
 		m.node.reclaimSpace()
 		m.node.tendMemory(v.Now)
 	}

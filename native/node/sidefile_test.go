@@ -11,10 +11,14 @@ import (
 
 	"github.com/synodlab/synod/native/internal/datafile"
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/revtime"
 )
 
 func TestSideFilesOfVersion1AreReadAndTheirDamageIsDetected(t *testing.T) {
 	checkSideFile(t, "testdata/HISTORY-1", []revisionAge{{7, 3e9}, {90, 1e9}})
+	checkSideFile(t, "testdata/REVISION-TIMES-1", revtime.Marks{
+		{Revision: 7, Seen: 1_800_000_000, Newest: 1_799_999_997},
+		{Revision: 9, Seen: 1_800_000_060}})
 	checkSideFile(t, "testdata/ALARM-1", slotRange{5, 9})
 	checkSideFile(t, "testdata/PROBATION-1", 90)
 	checkSideFile(t, "testdata/RIVAL-1", storage.Rival{Node: 2, Cluster: "0700000000000000"})

@@ -57,7 +57,8 @@ cluster. To get started:
 	addGroup(root, "Run nodes", configurable(cli.RunsNodes(play.Command())), setup.Command(),
 		configurable(cli.RunsNodes(serve.Command())),
 		configurable(cli.RunsNodes(witness.Command())), setup.CertCommand())
-	addGroup(root, "Read and write data", append(ctl.KeyCommands(), ctl.Command())...)
+	addGroup(root, "Read and write data",
+		append(ctl.KeyCommands(), configurable(admin.HistoryCommand()), ctl.Command())...)
 	addGroup(root, "Inspect and change a cluster", configurable(status.Command()),
 		configurable(admin.MemberCommand(status.AwaitNewVoter)), configurable(admin.TraceCommand()),
 		configurable(admin.BenchCommand()), configurable(admin.DuCommand()))

@@ -26,7 +26,7 @@ var workFiles = []string{
 var replacedFiles = []string{
 	Manifest, FirstSummary, SecondSummary, Salvaged,
 	Addresses, Alarm, History, Incomplete, Probation, Quota, Removals, Restored, Results, Rival,
-	Term, Verdict, Writers, Origin, Overwriting,
+	Term, Times, Verdict, Writers, Origin, Overwriting,
 }
 
 // IsSegment reports whether a name belongs to a segment of the log.

@@ -33,6 +33,8 @@ const (
 	// Term holds the ballot round of a leader that this node has followed without making a
 	// promise to it. The log has no record of such a round.
 	Term = "TERM"
+	// Times holds samples of when revisions were written. Releases before 0.14 ignore it.
+	Times = "REVISION-TIMES"
 	// Verdict exists while a node's state is known to differ from the majority's.
 	Verdict = "DIVERGED"
 	// Writers lists the processes that wrote a disk's log. Peers use the list to detect a disk

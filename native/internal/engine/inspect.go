@@ -25,6 +25,11 @@ func (n *Node) Health() *status.Status { return n.loop.statusReporter.Health(n.c
 // Conditions returns those conditions.
 func (n *Node) Conditions() health.Set { return n.Health().Conditions }
 
+// NewestRevisions returns the first and the latest evidence of the cluster's revision.
+func (n *Node) NewestRevisions() (atStart, lately status.NewestRevision) {
+	return n.loop.statusReporter.NewestRevisions()
+}
+
 // CurrentAt implements base.Health.
 func (n *Node) CurrentAt() time.Time { return n.loop.statusReporter.CurrentAt() }
 

@@ -208,6 +208,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	l.statusReporter.Refresh(l.applyQueue, status.Inputs{
 		Ready:        base.Closed(l.readiness.Reached()),
 		CaughtUp:     l.readiness.CaughtUp(),
+		CaughtUpTo:   l.readiness.CaughtUpTo(),
 		LeaderSilent: l.leaderOutages.leaderSilent,
 		Changing:     l.memberChanges.Busy(),
 	})
@@ -264,7 +265,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 
 	lacksState := l.firstSnapshot.advance(now)
 	// A node catches up only at the base level, so that its first client does not wait for that.
-	if !levelRises && !lacksState && l.readiness.Check() {
+	if !levelRises && !lacksState && l.readiness.Check(now) {
 		l.reportStatusAt = 0
 	}
 }

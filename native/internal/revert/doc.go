@@ -1,5 +1,6 @@
 // Package revert undoes what some revisions, called the mistake, did to the keys under a prefix. It
-// is an ordinary client of the etcd API.
+// is an ordinary client of the etcd API. To find the mistake, a [Listing] summarizes the changes
+// under a prefix, and a [History] lists their versions.
 //
 // A [Plan] has one entry for each key that the mistake wrote, with the key's old value. It follows
 // the history of the prefix from the mistake until the revert ends, so it knows of every later

@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/revtime"
 )
 
 // A change summarizes a revision, or a series of revisions that deleted one key each.
@@ -54,6 +55,8 @@ type Listing struct {
 	total     change
 	complete  bool     // list every revision by itself
 	all       []change // only if complete is set
+	clock     *revtime.Clock
+	selected  span // the revisions that Options.Times selects
 	now       int64
 	compacted int64 // where the cluster's history is compacted, or 0
 	backup    span  // the history of the backup; zero without one
@@ -70,7 +73,8 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 		return nil, err
 	}
 
-	from := int64(1)
+	l.clock, l.selected = o.Times.selectRevisions(ctx, l.now)
+	from := l.selected.first
 	if backup != nil {
 		if err := o.checkBackup(ctx, c, l.now); err != nil {
 			return nil, err
@@ -80,7 +84,7 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 
 	for {
 		var compacted compactedError
-		err := c.changes(ctx, w, span{from, l.now}, func(events []kv.Event) error {
+		err := c.changes(ctx, w, span{from, l.selected.last}, func(events []kv.Event) error {
 			from = events[0].KV.Mod + 1
 			return l.add(events)
 		})
@@ -91,7 +95,7 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 
 		l.compacted = int64(compacted)
 		if backup != nil {
-			older := span{max(from, l.backup.first), min(l.compacted-1, l.backup.last)}
+			older := span{max(from, l.backup.first), min(l.compacted-1, l.backup.last, l.selected.last)}
 			if err := changesIn(backup, w, older, l.add); err != nil {
 				return nil, err
 			}
@@ -178,7 +182,8 @@ func (l *Listing) changes() []change {
 // Print writes the listing as a table, and says what to do next.
 func (l *Listing) Print(out io.Writer) {
 	if l.total.revisions == 0 {
-		fmt.Fprintf(out, "The remaining history has no change to %s.\n", describePrefix(l.prefix))
+		fmt.Fprintf(out, "The remaining history has no change to %s%s.\n", describePrefix(l.prefix),
+			l.describePeriod())
 	} else {
 		l.printTable(out)
 	}
@@ -201,6 +206,13 @@ func (l *Listing) Print(out io.Writer) {
 	}
 }
 
+func (l *Listing) describePeriod() string {
+	if l.selected == (span{1, l.now}) {
+		return ""
+	}
+	return " in that period"
+}
+
 func (l *Listing) printTable(out io.Writer) {
 	rows := l.changes()
 	rest := l.total
@@ -212,20 +224,21 @@ func (l *Listing) printTable(out io.Writer) {
 		title = "The largest and the latest changes"
 	}
 
-	fmt.Fprintf(out, "%s to %s, up to revision %d:\n\n", title, describePrefix(l.prefix), l.now)
+	fmt.Fprintf(out, "%s to %s%s, up to revision %d:\n\n", title, describePrefix(l.prefix),
+		l.describePeriod(), l.selected.last)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	printRow := func(name string, c change, last string) {
-		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%s\n", name, c.deleted, c.changed, c.created, last)
+	printRow := func(name string, c change, time, last string) {
+		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%s\t%s\n", name, c.deleted, c.changed, c.created, time, last)
 	}
 
-	fmt.Fprintln(table, "REVISION\tDELETED\tCHANGED\tCREATED\tFIRST KEY")
+	fmt.Fprintln(table, "REVISION\tDELETED\tCHANGED\tCREATED\tTIME\tFIRST KEY")
 	for _, c := range rows {
-		printRow(c.span.String(), c, excerpt(c.example))
+		printRow(c.span.String(), c, l.clock.At(c.first).String(), excerpt(c.example))
 	}
 	if rest.revisions > 0 {
-		printRow("not shown", rest,
+		printRow("not shown", rest, "",
 			fmt.Sprintf("(%d of %d revisions)", rest.revisions, l.total.revisions))
-		printRow("total", l.total, "(add --list-all to see every revision)")
+		printRow("total", l.total, "", "(add --list-all to see every revision)")
 	}
 	_ = table.Flush() // the caller's writer records errors
 

@@ -27,6 +27,8 @@ type Options struct {
 	Overwrite bool
 	// IncludeUncertain includes the keys that would otherwise be Uncertain.
 	IncludeUncertain bool
+	// Times applies only to a Listing.
+	Times Times
 }
 
 // A Status says what a revert does with a key.

@@ -118,6 +118,7 @@ var filePurposes = map[string]string{
 	datafile.Restored:         "marks a restored directory whose cluster has not started yet",
 	datafile.Alarm:            "the slots in which a NOSPACE alarm was due to this node's quota",
 	datafile.History:          "the ages of revisions, for automatic compaction",
+	datafile.Times:            "samples of when revisions were written",
 	datafile.Term:             "the highest term reported to clients",
 	datafile.Quota:            "marks that the quota includes overhead",
 }

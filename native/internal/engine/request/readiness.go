@@ -26,6 +26,7 @@ type Readiness struct {
 
 	ready       chan struct{} // closed once the disk has held the complete state
 	catchUpRead *Read         // the pending read that detects catch-up, or nil
+	catchUpFrom paxos.Time    // when the last such read began
 	catchUpLSN  paxos.LSN     // INCOMPLETE is removed once this record is durable; 0 afterwards
 
 	caughtUp atomic.Bool // a leader has confirmed a read of this process
@@ -38,6 +39,15 @@ func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
 
 // CaughtUp reports whether this process has caught up at least once. Any goroutine may call it.
 func (r *Readiness) CaughtUp() bool { return r.caughtUp.Load() }
+
+// CaughtUpTo returns a time before which all chosen commands have been executed, or 0 until this
+// process has caught up.
+func (r *Readiness) CaughtUpTo() paxos.Time {
+	if !r.CaughtUp() {
+		return 0
+	}
+	return r.catchUpFrom
+}
 
 // Reached returns a channel that is closed once the disk has held the cluster's state.
 func (r *Readiness) Reached() <-chan struct{} { return r.ready }
@@ -61,7 +71,7 @@ func (r *Readiness) Load(isNew bool) error {
 // Check performs one internal linearizable read after each start. When that read completes, this
 // node has executed everything that was chosen before it started. Check reports whether a new disk
 // has just become ready as a result.
-func (r *Readiness) Check() (reached bool) {
+func (r *Readiness) Check(now paxos.Time) (reached bool) {
 	files := r.storage.SideFiles
 	switch {
 	case r.caughtUp.Load():
@@ -81,6 +91,7 @@ func (r *Readiness) Check() (reached bool) {
 		}
 	case r.catchUpRead == nil && r.replica.LiveLeader() != paxos.NoNode:
 		r.catchUpRead = r.reads.enqueueWithoutDeadline()
+		r.catchUpFrom = now
 	}
 	return false
 }

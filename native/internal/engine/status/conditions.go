@@ -15,9 +15,10 @@ const replacementNoteTime = paxos.Time(time.Hour)
 
 // Inputs are the facts that the event loop passes to Refresh.
 type Inputs struct {
-	Ready, CaughtUp bool // see request.Readiness
-	LeaderSilent    bool // no leader has been heard for an election timeout
-	Changing        bool // a membership change is pending
+	Ready, CaughtUp bool       // see request.Readiness
+	CaughtUpTo      paxos.Time // see request.Readiness
+	LeaderSilent    bool       // no leader has been heard for an election timeout
+	Changing        bool       // a membership change is pending
 }
 
 // urgentFacts are the facts that the conditions must reflect in the turn in which they change. All

@@ -44,6 +44,7 @@ func (t *currencyTracker) update(now, heardAt paxos.Time, chosen, applied paxos.
 func (r *Reporter) updateCurrency(s *Status) {
 	now := r.loopTurn.Now
 	heardAt, chosen := now, s.Chosen
+	var roundTrip paxos.Time
 	if s.Leader == paxos.NoNode {
 		return // the state grows older
 	}
@@ -51,12 +52,40 @@ func (r *Reporter) updateCurrency(s *Status) {
 		leader := r.peers.Info(s.Leader)
 		heardAt = leader.HeardAt
 		chosen = leader.Prefix
+		roundTrip = leader.RoundTrip
 	}
 
 	r.currentAt = time.Time{}
 	if age, steady := r.currency.update(now, heardAt, chosen, s.Applied); steady {
 		r.currentAt = r.loopTurn.Wall.Add(-time.Duration(age))
+
+		// The leader's report has taken time to arrive. The leader may also have been cut off and
+		// replaced, which it notices only after two election timeouts.
+		doubt := roundTrip + paxos.Time(2*r.cfg.Election+r.cfg.Beat)
+		r.newestLately = NewestRevision{Revision: s.Revision, At: now - age - doubt, Known: true}
 	}
+}
+
+// A NewestRevision says that the cluster had no later revision at some time.
+type NewestRevision struct {
+	Revision int64
+	At       paxos.Time
+	Known    bool // At is valid
+}
+
+// noteCatchUp notes the revision with which this process has caught up. The caller holds mu.
+func (r *Reporter) noteCatchUp(revision int64, in Inputs) {
+	if in.CaughtUp && !r.newestAtStart.Known {
+		r.newestAtStart = NewestRevision{Revision: revision, At: in.CaughtUpTo, Known: true}
+	}
+}
+
+// NewestRevisions returns the first and the latest evidence that this process has had of the
+// cluster's revision. Any goroutine may call it.
+func (r *Reporter) NewestRevisions() (atStart, lately NewestRevision) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.newestAtStart, r.newestLately
 }
 
 // CurrentAt implements the method of base.Health. Any goroutine may call it.

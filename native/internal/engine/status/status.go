@@ -95,6 +95,8 @@ type Reporter struct {
 	sources    []*Source
 	currentAt  time.Time
 
+	newestAtStart, newestLately NewestRevision
+
 	urgentFacts      urgentFacts
 	connections      []wire.PeerStatus // as of the last Report
 	links            linkTracker
@@ -203,6 +205,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 		r.replicationLag.countLag(r.loopTurn.Now, leader != paxos.NoNode)
 		r.applyLag.update(r.loopTurn.Now, machine.Applied, p.Prefix(), true)
 		r.updateCurrency(s)
+		r.noteCatchUp(s.Revision, in)
 	}
 
 	s.Stuck = !r.applyLag.caughtUp

@@ -1,3 +1,3 @@
 // Package admin implements the commands that change, inspect or back up a running cluster: member,
-// level, trace, du, bench, backup and revert.
+// level, trace, du, bench, backup, history and revert.
 package admin

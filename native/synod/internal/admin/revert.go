@@ -31,6 +31,7 @@ type revertFlags struct {
 	options          revert.Options
 	revision, backup string
 	yes, listAll     bool
+	period           periodFlags
 	connection       remote.Flags
 }
 
@@ -41,7 +42,7 @@ func RevertCommand() *cobra.Command {
 		Use:   "revert --prefix PREFIX [--revision N]",
 		Short: "Undo a mistaken write on a running cluster",
 		Long: `Undo what some revisions did to the keys under a prefix, and nothing else.
-Without --revision, list the largest and the latest changes under the prefix.
+Without --revision, list the largest and the latest changes under the prefix, with their times.
 
 The old values come from the cluster's history, or from --backup if that has been compacted. The
 command shows what it would change, and asks before it writes. It skips and reports each key that
@@ -57,6 +58,7 @@ a backup from before the mistake, only as it is in the backup. The code is 1 if 
 if such a backup has nothing to revert, or if the revert failed or was not confirmed. It is 2 if a
 flag or the backup is invalid, or if the only failure is that the output could not be written.`,
 		Example: `  synod revert --prefix /app/
+  synod revert --prefix /app/ --since 13:55 --until 14:05
   synod revert --prefix /app/ --revision 1234
   synod revert --prefix /app/ --revision 1234-1240 --backup backup.db`,
 		Args: cli.NoArgs,
@@ -82,6 +84,7 @@ flag or the backup is invalid, or if the only failure is that the output could n
 		"the mistake: a `REVISION`, a list like 7,10-20, @FILE with such a list, or 'unknown' if it was compacted after the backup (default: list the changes)")
 	flags.BoolVar(&f.listAll, "list-all", false,
 		"list every revision that wrote under the prefix, not only the largest and the latest")
+	f.period.register(flags)
 	flags.StringVar(&f.backup, "backup", "",
 		"backup `FILE` to read if the history has been compacted; it may be gzipped")
 	flags.BoolVar(&f.options.TrustBackup, "trust-backup", false,
@@ -104,6 +107,8 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 		return errors.New("--revision unknown requires --backup")
 	case f.revision != "" && f.listAll:
 		return errors.New("specify either --revision or --list-all, not both")
+	case f.revision != "" && f.period.isSet():
+		return errors.New("--since and --until only narrow the list of changes; leave them out with --revision")
 	case f.revision == "" && f.yes:
 		return errors.New("--yes requires --revision; leave out both to list the changes")
 	}
@@ -121,6 +126,9 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 		}
 	}
 
+	if f.options.Times, err = f.period.parse(time.Now()); err != nil {
+		return err
+	}
 	if err := f.connection.Validate(); err != nil {
 		return err
 	}
@@ -137,31 +145,46 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 	return nil
 }
 
+// connectForHistory returns a client that begins with a serving node. The caller must call stop.
+func connectForHistory(ctx context.Context, connection *remote.Flags,
+	log io.Writer) (client *revert.Client, stop func(), err error) {
+	node, err := connection.FindNode(ctx, remote.DialTimeout, remote.RequestTimeout)
+	if err != nil {
+		return nil, nil, err
+	}
+	stopExplaining := func() {}
+	if node.Reach == remote.ReachedNode {
+		stopExplaining = connection.ExplainWaits(ctx, log, remote.WaitNoticeDelay, node.Endpoint)
+	}
+
+	list := connection.Endpoints.List
+	first := slices.Index(list, node.Endpoint)
+	client = &revert.Client{
+		Endpoints: slices.Concat(list[first:], list[:first]),
+		Connect:   connection.Connect,
+		Retrying:  func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) },
+	}
+	stop = func() {
+		client.Close()
+		stopExplaining()
+	}
+	return client, stop, nil
+}
+
 func (f *revertFlags) run(c *cobra.Command) error {
 	ctx := c.Context()
 	out := c.OutOrStdout()
 	log := c.ErrOrStderr()
 
-	node, err := f.connection.FindNode(ctx, remote.DialTimeout, remote.RequestTimeout)
+	client, stop, err := connectForHistory(ctx, &f.connection, log)
 	if err != nil {
 		return err
 	}
-	if node.Reach == remote.ReachedNode {
-		stop := f.connection.ExplainWaits(ctx, log, remote.WaitNoticeDelay, node.Endpoint)
-		defer stop()
-	}
-
-	list := f.connection.Endpoints.List
-	first := slices.Index(list, node.Endpoint)
-	client := &revert.Client{
-		Endpoints: slices.Concat(list[first:], list[:first]),
-		Connect:   f.connection.Connect,
-		Retrying:  func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) },
-	}
-	defer client.Close()
+	defer stop()
 
 	bar := cli.NewBar(log, "reading the history")
 	if f.revision == "" {
+		f.options.Times.Ask = timeReader{&f.connection, client.Endpoints[0], log}.clock
 		listing, err := revert.List(ctx, client, f.options, f.listAll)
 		bar.End()
 		if err == nil {

@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/spf13/pflag"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/revtime"
+	"github.com/synodlab/synod/native/synod/internal/remote"
+)
+
+const (
+	// otherNodesTimeout bounds the wait for the times of other nodes, some of which may be down.
+	otherNodesTimeout = 2 * time.Second
+	// reportedSkew is the difference between two clocks that noticeably widens the times.
+	reportedSkew = 5 * time.Second
+)
+
+// periodFlags select revisions by their times.
+type periodFlags struct{ since, until string }
+
+func (f *periodFlags) register(flags *pflag.FlagSet) {
+	flags.StringVar(&f.since, "since", "",
+		"list nothing that is known to be older than `TIME`, such as 90m, 14:00 or '2027-01-31 14:00'")
+	flags.StringVar(&f.until, "until", "", "list nothing that is known to be newer than `TIME`")
+}
+
+func (f *periodFlags) isSet() bool { return f.since != "" || f.until != "" }
+
+func (f *periodFlags) parse(now time.Time) (t revert.Times, err error) {
+	if f.since != "" {
+		if t.Since, err = revtime.ParseTime(f.since, now); err != nil {
+			return t, fmt.Errorf("--since: %w", err)
+		}
+	}
+	if f.until != "" {
+		if t.Until, err = revtime.ParseTime(f.until, now); err != nil {
+			return t, fmt.Errorf("--until: %w", err)
+		}
+		if t.Until.Before(t.Since) {
+			const layout = time.DateTime + " MST"
+			return t, errors.New("--since (" + t.Since.Format(layout) + ") is later than --until (" +
+				t.Until.Format(layout) + ")")
+		}
+	}
+	return t, nil
+}
+
+// A timeReader asks a cluster's nodes when its revisions were written.
+type timeReader struct {
+	connection *remote.Flags
+	endpoint   string    // of the node to ask first
+	log        io.Writer // for warnings
+}
+
+// clock implements revert.Times.Ask. A listing is useful without times, so it never fails.
+func (r timeReader) clock(ctx context.Context) *revtime.Clock {
+	first, err := r.ask(ctx, r.endpoint, remote.RequestTimeout)
+	switch {
+	case status.Code(err) == codes.Unimplemented:
+		fmt.Fprintf(r.log, "synod: warning: the times are unknown, because %s does not run Synod 0.14 or later\n",
+			r.endpoint)
+		return nil
+	case err != nil:
+		fmt.Fprintf(r.log, "synod: warning: the times are unknown: %s: %s\n", r.endpoint,
+			remote.ErrorWithHint(err))
+		return nil
+	}
+
+	if skew := first.Skew().Abs(); skew >= reportedSkew {
+		fmt.Fprintf(r.log, "synod: warning: the clocks of node %d and this machine differ by %s, so the times are less precise\n",
+			first.Node, skew.Round(time.Second))
+	}
+	return revtime.NewClock(first, func() []revtime.Source { return r.askOthers(ctx, first.Node) })
+}
+
+func (r timeReader) ask(ctx context.Context, endpoint string,
+	limit time.Duration) (s revtime.Source, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	s.Asked = time.Now()
+	err = r.connection.CallJSON(ctx, endpoint, revtime.Method, struct{}{}, &s.Answer)
+	s.Answered = time.Now()
+	return s, err
+}
+
+// askOthers returns the answers of the other members, as far as they arrive in time.
+func (r timeReader) askOthers(ctx context.Context, except uint8) (sources []revtime.Source) {
+	// The endpoints may work where the advertised addresses do not, as behind NAT.
+	addresses := map[string]bool{}
+	for _, endpoint := range r.connection.Endpoints.List {
+		addresses[endpoint] = true
+	}
+	if answer, err := r.connection.QueryNode(ctx, r.endpoint, otherNodesTimeout); err == nil {
+		for _, m := range answer.Members {
+			if m.Node != except && len(m.Clients) > 0 {
+				addresses[m.Clients[0]] = true
+			}
+		}
+	}
+	delete(addresses, r.endpoint)
+
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for address := range addresses {
+		all.Go(func() {
+			if s, err := r.ask(ctx, address, otherNodesTimeout); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				sources = append(sources, s)
+			}
+		})
+	}
+	all.Wait()
+	return sources
+}
