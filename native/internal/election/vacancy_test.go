@@ -221,8 +221,8 @@ func TestBriefSilenceOfTheLeaderExplainsItsReplacement(t *testing.T) {
 	s := ledByNode3()
 	s.note(3, "runs", "")
 	s.wait(170 * time.Millisecond)
-	s.suspect(1, 3, events.LeaderSilent+"163ms")
-	s.suspect(2, 3, events.LeaderSilent+"164ms")
+	s.suspect(1, 3, "163ms")
+	s.suspect(2, 3, "164ms")
 	s.elect(2, 1, 2)
 
 	r := s.only(t).Replay

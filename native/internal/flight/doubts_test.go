@@ -6,15 +6,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodlab/synod/native/internal/flight/events"
 )
 
 // doubt lets some followers record that they have given up on node 1.
 func (c *scriptedCluster) doubt(followers ...int) {
 	for _, node := range followers {
 		c.record(node, "note", `,"to":"1","value":%q,"note":"suspects"`,
-			events.LeaderSilent+c.now.Sub(c.lastHeard[1][node]).String())
+			c.now.Sub(c.lastHeard[1][node]).String())
 	}
 }
 

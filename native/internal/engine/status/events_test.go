@@ -117,6 +117,6 @@ func TestEveryDoubtIsRecordedWithItsLengthAndEndsWithTheNextMessage(t *testing.T
 	v.recordEarlySuspicion(1, "")
 	v.LeaderSilent(1, 163*time.Millisecond)
 	v.Message(trace.Deliver, 1, &paxos.Message{Kind: paxos.Beat, From: 1, To: 2})
-	require.Regexp(t, `^.*suspects.*\n.*"silent for 163ms".*suspects.*\n.*trusts.*\n.*beat`,
+	require.Regexp(t, `^.*suspects.*\n.*"163ms".*suspects.*\n.*trusts.*\n.*beat`,
 		string(v.flightRecorder.eventLines))
 }

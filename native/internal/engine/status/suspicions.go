@@ -26,7 +26,7 @@ func (ev *Events) LeaderSilent(leader paxos.NodeID, silence time.Duration) {
 	f.doubtedPeers = f.doubtedPeers.With(leader)
 	// Only this note explains the election, so an earlier suspicion must not hide it.
 	f.suspectedPeers = f.suspectedPeers.Without(leader)
-	ev.recordEarlySuspicion(leader, events.LeaderSilent+silence.String())
+	ev.recordEarlySuspicion(leader, silence.String())
 }
 
 // followedLeader is the peer that this node has last known as its leader.
