@@ -58,6 +58,7 @@ export interface SimulationOptions<A extends Replicated = Replicated, B extends 
  * unless all of the following hold:
  *
  * - The calls are linearizable: one run of each counts, on the keys that the one before it left.
+ * - The calls on one stub take effect in the order in which they were made.
  * - No call is refused or exceeds a limit, and the invariant holds.
  * - Each method that `call` names exists, the alarm never throws, and no code uses the storage after
  *   its call has ended.
