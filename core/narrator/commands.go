@@ -153,6 +153,12 @@ func (n *narrator) tellMemberRequests(i int) {
 		}
 		n.toldMemberRequests++
 
+		// Play repeats a pending change for each new leader, without the visitor acting.
+		if told := n.toldMemberRequests; told > 1 && n.isByHand(request.Line) && request.Members != 0 &&
+			n.run.MemberRequests[told-2].Members == request.Members {
+			continue
+		}
+
 		f := Fact{Kind: AsksForMembers, Event: none, Node: request.Node, Nodes: request.Members}
 		switch request.Kind {
 		case sim.Join:

@@ -40,6 +40,9 @@ const (
 	// Any protocol.
 	Happens Kind = iota // the event needs no explanation, and package trace has its sentence
 	Violation
+	NodesCrash
+	NodesRestart
+	SpareStarts
 	Healed
 	LinkCut
 	LinkMended

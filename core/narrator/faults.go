@@ -17,6 +17,7 @@ const maxMessagesPerLine = 4
 // faultState is the state of the nodes and the network after the events that have been told.
 type faultState struct {
 	down           check.Set
+	unstarted      check.Set                 // the spares that have been down from the start
 	unreachable    [trace.MaxNodes]check.Set // by sender
 	messagesByLine map[uint32]int
 	untoldLosses   int
@@ -29,12 +30,19 @@ func (n *narrator) tellFault(i int) {
 	case trace.Crash:
 		n.down = n.down.With(r.Node)
 		// A spare that is stopped from the start has simply not been started yet.
-		if r.At > 0 || n.isByHand(r.Line) || !n.run.NodesWith(sim.Spare).Has(r.Node) {
-			n.addAction(i, n.fact(Happens, i))
+		if r.At == 0 && !n.isByHand(r.Line) && n.run.NodesWith(sim.Spare).Has(r.Node) {
+			n.unstarted = n.unstarted.With(r.Node)
+		} else {
+			n.tellCrashOrRestart(i, NodesCrash)
 		}
 	case trace.Restart:
 		n.down = n.down.Without(r.Node)
-		n.addAction(i, n.fact(Happens, i))
+		if n.unstarted.Has(r.Node) {
+			n.unstarted = n.unstarted.Without(r.Node)
+			n.addAction(i, n.fact(SpareStarts, i))
+		} else {
+			n.tellCrashOrRestart(i, NodesRestart)
+		}
 	case trace.Lose:
 		if n.isDeliberateLoss(r) && n.isWithinQuota(r) {
 			n.addAction(i, n.fact(Happens, i))
@@ -52,6 +60,22 @@ func (n *narrator) tellFault(i int) {
 	case trace.Note:
 		n.tellNote(i)
 	}
+}
+
+// tellCrashOrRestart gives one line to the nodes that a visitor stops, or restarts, one by one.
+func (n *narrator) tellCrashOrRestart(i int, kind Kind) {
+	r := &n.records[i]
+	if !n.isByHand(r.Line) {
+		n.add(i, n.fact(Happens, i))
+		return
+	}
+
+	f := n.byNode(kind, i)
+	if last := len(n.Lines) - 1; last >= 0 && n.Lines[last].Facts[0].Kind == kind {
+		f.Nodes |= n.Lines[last].Facts[0].Nodes
+		n.Lines = n.Lines[:last]
+	}
+	n.addAction(i, f)
 }
 
 // isDeliberateLoss is false for random losses, which would crowd out everything else.
@@ -119,6 +143,9 @@ func (n *narrator) tellLinkChange(i int) {
 		f.Kind = Partitioned
 		f.Parts = sides
 		f.Nodes = (1<<len(n.log.Nodes) - 1) &^ parted
+		if n.isByHand(r.Line) {
+			n.keepVisibleServers(&f)
+		}
 	case n.isSameLink(i-1, i) && !n.changesLinksTogether(i-2):
 		f.Kind = LinkMended
 		if n.hasNote(i, trace.Cuts) {
@@ -127,6 +154,17 @@ func (n *narrator) tellLinkChange(i int) {
 		f.Nodes = check.SetOf(r.From, r.To)
 	}
 	n.addAction(i, f)
+}
+
+// keepVisibleServers removes the nodes from a partition that a visitor did not mean: the clients,
+// and the spares that the picture does not show.
+func (n *narrator) keepVisibleServers(partition *Fact) {
+	partition.Nodes &^= n.unstarted | n.run.NodesWith(sim.Client)
+	for k := range partition.Parts {
+		if side := &partition.Parts[k]; side.Nodes&^n.unstarted != 0 {
+			side.Nodes &^= n.unstarted
+		}
+	}
 }
 
 // isSameLink reports whether two events concern the two directions of one link.

@@ -228,6 +228,12 @@ func (r *toldRun) checkEvent(f, first *Fact, last int) {
 	case Losses, ManyLosses:
 		r.require(len(r.find(last, trace.Lose, func(*trace.Record) bool { return true })) >= f.Count, f,
 			"so many are lost")
+	case NodesCrash:
+		r.require(x.Kind == trace.Crash && f.Nodes.Has(x.Node), f, "the last of them crashes")
+	case NodesRestart:
+		r.require(x.Kind == trace.Restart && f.Nodes.Has(x.Node), f, "the last of them restarts")
+	case SpareStarts:
+		r.require(x.Kind == trace.Restart && x.Node == f.Node, f, "it starts")
 	case Happens, Violation, AsksForMembers, AsksToJoin, AsksToLeave:
 		// These repeat a record or a request, and claim nothing more.
 	default:
@@ -476,9 +482,9 @@ func TestEachActionOfAVisitorHasItsOwnLine(t *testing.T) {
 	}{
 		{"You sends put(y,1) to S1", Sends},
 		{"You sends put(y,2) to S1", Sends},
-		{"crash S3", Happens},
+		{"crash S3", NodesCrash},
 		{"members S1 S2 S4", AsksForMembers}, // S4 is down, so this leaves no record
-		{"restart S3", Happens},
+		{"restart S3", NodesRestart},
 		{"cut S3 <-> S1 S2", Partitioned},
 		{"heal", Healed},
 		{"clock S3 rate 1%", Happens},
@@ -501,6 +507,27 @@ func TestEachActionOfAVisitorHasItsOwnLine(t *testing.T) {
 	}
 	require.Equal(t, want, got, r.words())
 	r.checkLog(map[Kind]int{})
+}
+
+func TestVisitorsActionsAreToldAsTheyWereMeant(t *testing.T) {
+	const opening = "protocol multi-paxos window=4\nservers S1..S3\nspares S4 S5\nclients You\n" +
+		"until 106ms\ncrash S4 S5\nS1 leads\n"
+	const text = opening + "at 100ms restart S4\nat 100ms members S1..S4\nat 101ms members S1..S4\n" +
+		"at 102ms cut S1 S2 <-> S3..S5\nat 103ms crash S3\nat 104ms crash S4\nat 105ms restart S4\n" +
+		"at 106ms members S1 S2 S4\n"
+	r := tellCase(t, text, parse(t, text), 0, Options{FirstAction: uint32(strings.Count(opening, "\n") + 1)})
+
+	var got []Kind
+	for _, line := range r.Lines {
+		if line.ByHand {
+			got = append(got, line.Facts[0].Kind)
+		}
+	}
+	want := []Kind{SpareStarts, AsksForMembers, Partitioned, NodesCrash, NodesRestart, AsksForMembers}
+	require.Equal(t, want, got, r.words())
+	require.Equal(t, check.SetOf(2, 3), r.fact(NodesCrash).Nodes)
+	require.Equal(t, check.SetOf(2, 3), r.fact(Partitioned).Parts[1].Nodes)
+	require.Zero(t, r.fact(Partitioned).Nodes)
 }
 
 func TestLiveRunDoesNotGiveUpOnMessagesInFlight(t *testing.T) {

@@ -9,6 +9,9 @@ package narrator
 // short for <s|>. Text in square brackets is omitted if a field in it is absent.
 var templates = [numKinds]string{
 	Violation:      "{finding}",
+	NodesCrash:     "{Nodes} crash<es|>",
+	NodesRestart:   "{Nodes} restart<s>",
+	SpareStarts:    "the spare server {node} starts",
 	Healed:         "the network is healed",
 	LinkCut:        "{nodes} cannot reach each other",
 	LinkMended:     "{nodes} can reach each other again",

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -109,9 +110,19 @@ func TestLinkWithoutAResultTellsItsRecipientWhatTheSenderDid(t *testing.T) {
 	require.Equal(t, "Stop the leader", sender.text(".instruction h2"))
 
 	p := openPlay(t, smallPhone, eval[string](sender.tab, "location.hash"))
-	p.awaitText(".story", "S3")
+	p.awaitText(".story", "S3 crashes.")
 	p.requireInSight(".story, .next-step button")
 	require.NotContains(t, p.text(".instruction"), "Stop the leader")
+
+	require.Empty(t, p.accessibilityViolations())
+
+	// An action leads to its moment, and the run remains the sender's.
+	p.playUntil(fmt.Sprint(playheadJS, " > ", midWriteMs+2000))
+	p.tap(element(".story [role=button]"))
+	p.wait(fmt.Sprint(playheadJS, " < ", midWriteMs+10))
+	p.awaitRole("S3", "stopped")
+	p.reloadPlay()
+	p.awaitText(".story", "S3 crashes.")
 
 	p.tap(serverShape("S2"))
 	p.awaitText(".next-step", "Click the server with the crown.")

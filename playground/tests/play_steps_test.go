@@ -160,7 +160,8 @@ func TestNewcomerBreaksTheClusterWithinAMinuteOnALaptop(t *testing.T) {
 	again := openPlay(t, p.view, strings.TrimPrefix(eval[string](p.tab, "copied"), address+"/"))
 	require.Equal(t, p.evidence(), again.evidence())
 	again.awaitText(".story",
-		"split the network, stopped S3, S4 and S5, then restarted S3, S4 and S5.")
+		"partitioned into S1 S2 | S3 S4 S5.")
+	require.Regexp(t, `S5 crash.* S5 restart`, strings.Join(again.texts(".story [role=button]"), " "))
 	again.awaitText(".effect", "disks forget on restart")
 	again.requireInSight(".problem, .story, .effect, .ending :is(td, .button)")
 	require.NotContains(t, again.text(".ending"), "You broke it")

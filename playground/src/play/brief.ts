@@ -6,8 +6,8 @@ import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { menuView } from "../ui/menu";
 import type { Controller } from "./controller";
+import { sharedAccount } from "./shared-account";
 import { type Step, steps } from "./steps";
-import { retell } from "./story";
 
 export const PROBLEM =
   "Paxos makes servers agree on one log of writes, even when some crash or lose contact.";
@@ -39,18 +39,13 @@ export function instruction(play: Controller): TemplateResult {
     </button>
     <h2 .textContent=${play.shared ? "A shared run" : step.title}></h2>
     ${hint && !play.shared ? html`<p class="setting" .textContent=${setting}></p>` : nothing}
-    ${play.shared ? html`<p class="story" .textContent=${story(play)}></p>` : nothing}
+    ${play.shared ? sharedAccount(play) : nothing}
     ${missing && (hint || play.shared) ? html`<p class="effect">${effect}</p>` : nothing}
     <div class="next-step">
       <p aria-live="polite" .textContent=${hint?.text ?? ""}></p>
       ${act ? offer : nothing}
     </div>
   </section>`;
-}
-
-export function story({ run }: Controller): string {
-  const actions = retell(run.script.before(run.at));
-  return actions ? `In this shared run, somebody ${actions}.` : "Somebody shared this run.";
 }
 
 function openSteps(play: Controller, button: HTMLElement): void {

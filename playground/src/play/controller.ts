@@ -1,6 +1,7 @@
 // The state of the Play screen, and everything that a visitor can do on it.
 
 import { clamp } from "../cluster/geometry";
+import type { AccountLine } from "../engine/abi";
 import type { Core } from "../engine/core";
 import { type Finding, type Frame, type FrameMessage, isPulse, WHOLE } from "../engine/frame";
 import { encode, withChecksum } from "../engine/link";
@@ -57,6 +58,8 @@ export class Controller {
   replayed: Safeguard | undefined;
   /** The slot that showed the failure, in the run that was last replayed with its safeguard. */
   brokenSlot = 0;
+  /** What the sender of a shared run has done. */
+  sharedActions: AccountLine[] = [];
 
   private recorded: Loading | undefined;
   private selection: Selection | undefined;
@@ -178,6 +181,7 @@ export class Controller {
       // A run that ends sooner after its last action has not shown yet that nothing breaks.
       const settled = end >= (script.actions.at(-1)?.at ?? Infinity) + AFTERMATH_MS;
       if (settled && !this.run.conflict) this.replayed = restoredIn(script);
+      if (this.shared) this.sharedActions = await this.run.actionsInWords();
       const moment = isForeign ? "at the moment when it was shared" : "where you left it";
       if (!this.conflict && !this.shared && !this.replayEnded)
         this.notify(`This run is paused ${moment}. Press Play to continue.`);
@@ -210,6 +214,8 @@ export class Controller {
     this.address.isForeign = isForeign;
     await this.awaitRequest(Promise.all([this.run.open(script, end), this.run.seek(start)]));
     this.replayed = safeguard;
+    if (isForeign)
+      this.sharedActions = (await this.awaitRequest(this.run.actionsInWords())) ?? [];
     this.address.saveSoon();
   }
 
@@ -344,6 +350,7 @@ export class Controller {
     this.selection = this.replayed = this.dragTarget = undefined;
     this.failure = this.leaders = "";
     this.catching = false;
+    this.sharedActions = [];
     this.address.reset();
   }
 

@@ -4,6 +4,7 @@
 // extends the run. Rewinding asks the core for an earlier frame, and simulates nothing. Only an
 // action in the past runs the scenario again, up to that moment.
 
+import type { AccountLine } from "../engine/abi";
 import type { Core } from "../engine/core";
 import { Deed } from "../engine/core.gen";
 import type { Finding, Frame } from "../engine/frame";
@@ -76,6 +77,14 @@ export class LiveRun {
   async frameAt(at: number): Promise<Frame> {
     const { json } = await this.enqueue(() => this.core.live("frame", at, at, at));
     return JSON.parse(json) as Frame;
+  }
+
+  /** Returns the narrator's lines about the actions in the script. */
+  async actionsInWords(): Promise<AccountLine[]> {
+    const account = await this.enqueue(() =>
+      this.core.live("account", this.script.firstActionLine),
+    );
+    return account.lines.filter((line) => line.byHand);
   }
 
   /** Moves the playhead. Past the end, this extends the run. */

@@ -60,9 +60,10 @@ export class Script {
     return settingOf(this.setup, "title")?.args[0];
   }
 
-  /** The names of the servers that are not members at first. */
-  get spares(): string[] {
-    return settingOf(this.setup, "spares")?.nodes ?? [];
+  /** The number of the line at which the visitor's actions begin. */
+  get firstActionLine(): number {
+    const index = this.lines.findIndex((line) => typeof line !== "string");
+    return (index < 0 ? this.lines.length : index) + 1;
   }
 
   /** Whether the text is too long for a scenario. */

@@ -7,9 +7,10 @@ import { PLAY, publicBase } from "../state/screens";
 import type { Offer } from "../state/store";
 import { SAVE_PAGE, shareLink } from "../ui/clipboard";
 import { menuView } from "../ui/menu";
-import { PROBLEM, story } from "./brief";
+import { PROBLEM } from "./brief";
 import { causeOfFailure } from "./cause";
 import type { Controller } from "./controller";
+import { INTRODUCTION } from "./shared-account";
 
 const TITLE = "Synod cluster";
 
@@ -65,9 +66,14 @@ function pageSaver(play: Controller): () => Promise<void> {
   const { title } = footage(play);
   const { sentence, detail = "" } = currentCaption(play);
   const safeguard = play.missing ? `Safeguard off: ${play.step.effect}` : "";
-  const explanation = [PROBLEM, safeguard, story(play), `At this moment: ${sentence}`, detail];
+  const { at } = play.run;
+  // A core that has failed has no account, but its run can still be saved.
+  const account = play.run.actionsInWords().catch(() => []);
   return async () => {
     play.notify("Preparing the file…");
+    const actions = (await account).filter((line) => line.at <= at).map((line) => line.text);
+    const story = actions.length ? [INTRODUCTION, ...actions].join(" ") : "";
+    const explanation = [PROBLEM, safeguard, story, `At this moment: ${sentence}`, detail];
     const { clusterStill, saveWebPage } = await import("../export/exports");
     const picture = frame && (await clusterStill(frame));
     play.notify(await saveWebPage({ fragment: await fragment, title, explanation, picture }));
