@@ -47,7 +47,7 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 		options:      svg,
 		rowHeight:    d.opt.RowHeight,
 		rowMargin:    minRowMargin,
-		colorsValues: d.hasColorValues(),
+		colorsValues: d.ValueHues() != nil,
 	}
 
 	p.computeDimensions()

@@ -8,8 +8,7 @@ import (
 )
 
 // A color normally stands for the node that started a ballot. In a run whose values are named after
-// colors, it stands for the value instead, so that "red" is never drawn in blue. The playground
-// follows the same rule in value-colours.ts.
+// colors, it stands for the value instead, so that "red" is never drawn in blue.
 
 // redHue is the hue of the value "red". It is not in the Palette, because no node has it.
 const redHue = 1 + numHues
@@ -23,8 +22,8 @@ var valueHues = [...]struct {
 	{"yellow", 7}, {"black", 0}, {"white", 0},
 }
 
-// hueNamedIn returns the hue of the first color in a label such as "accept(1, red)".
-func hueNamedIn(label string) (hue uint8, found bool) {
+// HueNamedIn returns the hue of the first color in a label such as "accept(1, red)".
+func HueNamedIn(label string) (hue uint8, found bool) {
 	for start, end := 0, 0; start < len(label); start = end + 1 {
 		for end = start; end < len(label) && isWordByte(label[end]); {
 			end++
@@ -44,12 +43,18 @@ func isWordByte(c byte) bool {
 		c == '_' || c == '-' || c == '='
 }
 
-// hasColorValues looks only at messages, because a note may mention a color that is not a value.
-func (d *Diagram) hasColorValues() bool {
-	return slices.ContainsFunc(d.Arrows, func(a Arrow) bool {
-		_, found := hueNamedIn(d.Labels.Text(trace.Value(a.Label)))
-		return found
-	})
+// ValueHues returns the hue of each label if colors stand for values, and otherwise nil.
+func (d *Diagram) ValueHues() []uint8 {
+	hues := make([]uint8, d.Labels.Len()+1)
+	namesColor := make([]bool, len(hues))
+	for i := range hues {
+		hues[i], namesColor[i] = HueNamedIn(d.Labels.Text(trace.Value(i)))
+	}
+	// Only messages count, because a note may mention a color that is not a value.
+	if !slices.ContainsFunc(d.Arrows, func(a Arrow) bool { return namesColor[a.Label] }) {
+		return nil
+	}
+	return hues
 }
 
 func (sr *svgRenderer) arrowHue(a *Arrow) uint8 { return sr.hue(trace.Value(a.Label), a.Hue) }
@@ -60,6 +65,6 @@ func (sr *svgRenderer) hue(label trace.Value, ownerHue uint8) uint8 {
 	if !sr.colorsValues {
 		return ownerHue
 	}
-	hue, _ := hueNamedIn(sr.layout.Labels.Text(label))
+	hue, _ := HueNamedIn(sr.layout.Labels.Text(label))
 	return hue
 }

@@ -1,10 +1,6 @@
 package diagram
 
 import (
-	"os"
-	"regexp"
-	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,15 +27,4 @@ func TestSVGKeepsTheColorsOfNodesForOtherValues(t *testing.T) {
 		s.deliver(s.send(0, 1, accept, s.ballot(1), s.value(value)))
 		require.Contains(t, string(drawSVG(s, nil, nil)), "ballot of P1", value)
 	}
-}
-
-func TestValuesHaveTheSameHuesAsInThePlayground(t *testing.T) {
-	source, err := os.ReadFile("../../playground/src/engine/value-colours.ts")
-	require.NoError(t, err)
-	text := strings.ReplaceAll(string(source), "RED", strconv.Itoa(redHue))
-	var want []string
-	for _, color := range valueHues {
-		want = append(want, color.name+": "+strconv.Itoa(int(color.hue)))
-	}
-	require.Equal(t, want, regexp.MustCompile(`\w+: \d+`).FindAllString(text, -1))
 }

@@ -44,6 +44,11 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	schedule := "timed"
 	if h.ByHand {
 		schedule = "by-hand"
+		w.Bool("forbidsWipes", ForbidsWipes(&h.Protocol))
+	}
+	if h.ByHand && r.Ended() {
+		verdict := r.briefVerdict()
+		w.String("fatalViolation", verdict.FatalViolation())
 	}
 	w.String("schedule", schedule)
 	w.Bool("servesClients", r.Protocol.Client)

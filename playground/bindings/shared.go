@@ -110,6 +110,7 @@ var constantBindings = []constantBinding{
 	{"NO_ROW", diagramPackage, "NoRow"},
 	{"WHOLE", diagramPackage, "arrowReachFull"},
 	{"LOOP_DEPTH", diagramPackage, "selfArrowDepthPx"},
+	{"RED", diagramPackage, "redHue"},
 	{"WORDS_SHIFT", wasmPackage, "layoutFlagsNotationShift"},
 	{"MAX_INPUT", wasmPackage, "maxInputBytes"},
 }

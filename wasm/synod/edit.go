@@ -152,6 +152,7 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 	}
 
 	session.diagram.Layout(displayedTrace(), &session.diagramOptions)
+	session.valueHues = session.diagram.ValueHues()
 }
 
 // diagramArrayID identifies one of the diagram's arrays in calls from the page.
@@ -169,6 +170,7 @@ const (
 	layoutArrayLabelEnds      // the end offset of each label
 	layoutArrayOmitted        // 1 for each record that is not drawn; empty if all are drawn
 	layoutArrayFoldHeartbeats // the number of heartbeats in each idle period that is skipped
+	layoutArrayValueHues      // the hue of each label; empty unless colors stand for values
 )
 
 // diagramArrayAddressAndSize returns the address and the size in bytes of one of the diagram's
@@ -194,6 +196,8 @@ func diagramArrayAddressAndSize(i diagramArrayID) (unsafe.Pointer, int) {
 		return sliceAddressAndSize(d.Left)
 	case layoutArrayFoldHeartbeats:
 		return sliceAddressAndSize(d.FoldBeats)
+	case layoutArrayValueHues:
+		return sliceAddressAndSize(session.valueHues)
 	}
 
 	texts, ends := d.Labels.Table()

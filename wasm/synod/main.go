@@ -47,6 +47,7 @@ type displayedRunState struct {
 	stepByStepTimeline *scene.Timeline // set for any other run, and for a feed once it is drawn
 	displayedTrace     *trace.Log      // the trace to display, if it differs from that of the run
 	diagram            diagram.Diagram
+	valueHues          []uint8
 	diagramOptions     diagram.Options
 	notationIndex      uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
 }

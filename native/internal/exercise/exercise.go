@@ -26,6 +26,9 @@ import (
 // answerComment is the comment that the playground writes above the first step of an answer.
 const answerComment = "The answer begins here."
 
+// wipeRefusal says why an exercise for which scenario.ForbidsWipes holds does not accept a wipe.
+const wipeRefusal = "wipes a disk, which this exercise does not allow, because that breaks textbook-log even with every rule intact"
+
 // Exercise is a teacher's scenario, against which answers can be checked.
 type Exercise struct {
 	file    *scenario.File
@@ -110,7 +113,12 @@ func (e *Exercise) runOpening() error {
 	if err := checkUnsolved(verdict.Expectations); err != nil {
 		return err
 	}
-	return checkNoFatalViolation(&verdict)
+	if name := verdict.FatalViolation(); name != "" {
+		return fmt.Errorf(
+			"its opening steps already violate %[1]s, so no answer can pass; remove some steps, or make the goal `expect breaks %[1]s`",
+			name)
+	}
+	return nil
 }
 
 // onlyRun returns the run that f describes, unless f has several runs or a search.
@@ -166,27 +174,6 @@ func checkUnsolved(outcomes []scenario.Outcome) error {
 	}
 	if !hasOpenGoal {
 		return errors.New("it needs an `expect` line that is not met yet")
-	}
-	return nil
-}
-
-// checkNoFatalViolation reports an error if the opening steps have violated a safety property, and
-// that fails the run. No later step can undo a violation.
-func checkNoFatalViolation(start *scenario.RunVerdict) error {
-	for _, c := range start.Checks {
-		if c.Status != check.Breaks {
-			continue
-		}
-		needsItToHold := func(o scenario.Outcome) bool {
-			claim, ok := o.Expect.Claim.(*scenario.CheckIs)
-			return ok && !o.Met && claim.Check == c.Name
-		}
-		// Any expected violation excuses the others, except one of a property that is expected to hold.
-		if start.Unclaimed || slices.ContainsFunc(start.Expectations, needsItToHold) {
-			return fmt.Errorf(
-				"its opening steps already violate %[1]s, so no answer can pass; remove some steps, or make the goal `expect breaks %[1]s`",
-				c.Name)
-		}
 	}
 	return nil
 }
@@ -281,7 +268,7 @@ func (e *Exercise) ownSteps(f *scenario.File, answer *scenario.Scenario) ([]*sce
 		if !isOffered(s, &e.task.Header) {
 			return nil, errorAt(s.Pos.Line, s.Text, "is not a step that the exercise offers")
 		}
-		if _, wipes := s.Action.(*scenario.Wipe); wipes && forbidsWipes(&e.task.Header.Protocol) {
+		if _, wipes := s.Action.(*scenario.Wipe); wipes && scenario.ForbidsWipes(&e.task.Header.Protocol) {
 			return nil, errorAt(s.Pos.Line, s.Text, wipeRefusal)
 		}
 	}

@@ -7,7 +7,9 @@ import { Kind, LayoutFlag } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
 import type { Cluster } from "../engine/frame";
 import { Host } from "../engine/host";
+import { Instance } from "../engine/instance";
 import { Layout } from "../engine/layout";
+import { useParser } from "../engine/statements";
 import { decisivePosition } from "../model/decisive";
 import { withFullStop } from "../model/narration";
 import { clusterAt } from "../model/run-cluster";
@@ -42,6 +44,7 @@ export class Recorder {
   private finish: (problem?: string) => void = () => undefined;
 
   constructor(program: WebAssembly.Module) {
+    useParser(new Instance(program));
     this.core = localCore(program, (s) => this.receive(s));
   }
 

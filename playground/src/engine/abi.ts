@@ -49,6 +49,10 @@ export interface Describe {
     options: Record<string, string>;
   };
   schedule?: "timed" | "by-hand";
+  /** Whether a wipe would solve an exercise without using the protocol's broken rule. */
+  forbidsWipes?: boolean;
+  /** Once a run by hand has ended: a violated property that fails it whatever steps follow, or "". */
+  fatalViolation?: string;
   seed: number;
   words: string;
   openAt: number;
@@ -312,6 +316,7 @@ export interface LayoutArrays {
   labelEnds: ArrayBuffer;
   left: ArrayBuffer;
   foldHeartbeats: ArrayBuffer;
+  valueHues: ArrayBuffer;
 }
 
 /** A request from the page to the worker. Each gets exactly one Answer with the same id. */

@@ -245,6 +245,8 @@ export enum LayoutArray {
   Omitted = 9,
   /** the number of heartbeats in each idle period that is skipped */
   FoldHeartbeats = 10,
+  /** the hue of each label; empty unless colors stand for values */
+  ValueHues = 11,
 }
 
 /** The sizes of a layout. */
@@ -362,6 +364,8 @@ export const NO_ROW = 255;
 export const WHOLE = 16;
 
 export const LOOP_DEPTH = 19;
+
+export const RED = 8;
 
 export const WORDS_SHIFT = 8;
 

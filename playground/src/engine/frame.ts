@@ -14,7 +14,7 @@ export interface Cluster {
   quorums?: Quorum[];
   /** The newest sets of members, oldest first, each with the first slot that it governs. */
   eras?: { from?: number; members: number[] }[];
-  /** Whether each `owner` stands for the color of a value. See value-colours.ts. */
+  /** Whether each `owner` stands for the color of a value. See Layout.coloursValues. */
   coloursValues?: boolean;
   /** Whether writes stay unsynced until the visitor syncs them. */
   syncsByHand?: boolean;

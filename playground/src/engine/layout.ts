@@ -21,7 +21,6 @@ import {
   WORDS_SHIFT,
 } from "./core.gen";
 import type { Instance } from "./instance";
-import { hueNamedIn } from "./value-colours";
 
 /**
  * Returns the layout flag that selects a notation (one author's names for messages and variables)
@@ -54,6 +53,7 @@ export function readLayout(
       labelEnds: array(LayoutArray.LabelEnds),
       left: array(LayoutArray.Omitted),
       foldHeartbeats: array(LayoutArray.FoldHeartbeats),
+      valueHues: array(LayoutArray.ValueHues),
     },
     figures: [figure(LayoutFigure.Width), figure(LayoutFigure.Lanes)],
   };
@@ -139,7 +139,7 @@ export class Layout {
   private marks: Marks;
   private labels: string[];
   /** The hue of each label, if colors stand for values. */
-  private valueHues: (number | undefined)[] | undefined;
+  private valueHues: Uint8Array;
   /** The color of each node, unless it follows from the node's index. */
   private colours: number[] | undefined;
 
@@ -170,15 +170,12 @@ export class Layout {
     this.endsHidden = left.at(-1) === 1;
     this.ticks = readTicks(arrays.ticks);
     this.reach = this.blockMaxima();
-    const hues = this.labels.map(hueNamedIn);
-    // Only messages count, because a note may mention a color that is not a value.
-    for (let i = 0; i < this.arrowCount && !this.valueHues; i++)
-      if (hues[this.arrows.label(i)] !== undefined) this.valueHues = hues;
+    this.valueHues = new Uint8Array(arrays.valueHues);
   }
 
-  /** Whether colors stand for values instead of nodes. See value-colours.ts. */
+  /** Whether colors stand for values instead of nodes. See core/diagram/svg_value_color.go. */
   get coloursValues(): boolean {
-    return this.valueHues !== undefined;
+    return this.valueHues.length > 0;
   }
 
   /** Returns the color of a node, counting from 0. See cast-colours.ts. */
@@ -187,7 +184,7 @@ export class Layout {
   }
 
   private hueOf(items: Arrows | Marks, i: number): number {
-    if (this.valueHues) return this.valueHues[items.label(i)] ?? 0;
+    if (this.coloursValues) return this.valueHues[items.label(i)] ?? 0;
     return this.colours && items.hue(i) ? this.colourOf(items.owner(i)) + 1 : items.hue(i);
   }
 

@@ -207,3 +207,8 @@ export function proseLine(keyword: "title" | "about", text: string): string {
   parser.call("proseline", parser.input(text), Number(keyword === "about"));
   return parser.out();
 }
+
+/** Returns the hue of the color that a value such as "red" names, or 0. */
+export function hueNamedIn(value: string): number {
+  return parser?.call("hue", parser.input(value)) ?? 0;
+}

@@ -112,15 +112,6 @@ export function deviations(describe: Describe): string[] {
   return [...changed, forgotten(code.options.disk), quorums(describe)].filter(Boolean);
 }
 
-/**
- * Whether an exercise with this protocol forbids wipes, because they would solve it without using
- * its broken rule. native/internal/exercise has the same function for the answers.
- */
-export function forbidsWipes({ protocol, code }: Describe): boolean {
-  if (protocol !== "textbook-log" || !code) return false;
-  return Object.entries(code.options).some((option) => option.join("=") in TEXTBOOK_LOG);
-}
-
 function forgotten(disk = "all"): string {
   const kept = disk.split(",");
   const lost = STORED.filter(([field]) => !kept.includes(field)).map(([, meaning]) => meaning);

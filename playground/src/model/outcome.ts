@@ -2,6 +2,7 @@
 
 import type { Verdict } from "../engine/abi";
 import { Kind, NO_NODE, Note } from "../engine/core.gen";
+import { statementsOf } from "../engine/statements";
 import { quorumsOf } from "./deviations";
 import { worstViolation } from "./failure";
 import { type Narrator, withFullStop } from "./narration";
@@ -38,10 +39,12 @@ export function outcomeOf(narrator: Narrator, verdict: Verdict, reassures = true
 /** Says what goes wrong in a library scenario, going by its expectations, or returns "". */
 export function expectedFailure(text: string): string {
   // Cases and controls can each end differently, so only the lines before them count.
-  const common = text.split(/^(?:case|control) /m)[0]!;
-  if (/^expect breaks chosen-once$/m.test(common)) return "two values are chosen";
+  const common = statementsOf(text).filter((s) => s.case < 0 && !s.inControl);
+  const claims = common.flatMap((s) => (s.isAboutManyRuns ? [] : s.claims));
+  const broken = claims.filter((claim) => claim.kind === "breaks").map((claim) => claim.name);
+  if (broken.includes("chosen-once")) return "two values are chosen";
   // The property all-execute is about progress, not safety.
-  return /^expect breaks (?!all-execute)/m.test(common) ? "a safety check fails" : "";
+  return broken.some((name) => name !== "all-execute") ? "a safety check fails" : "";
 }
 
 function chosenValue(narrator: Narrator): string {

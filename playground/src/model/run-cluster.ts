@@ -1,6 +1,7 @@
 // Animates the core's snapshot of a recorded run, and words it in the reader's notation. It uses
 // the diagram's time axis, so runs without a clock are animated too, and idle time is skipped.
 
+import { RED } from "../engine/core.gen";
 import {
   type Cluster,
   type FrameMessage,
@@ -10,7 +11,7 @@ import {
   WHOLE,
 } from "../engine/frame";
 import type { Arrow, Layout } from "../engine/layout";
-import { hueNamedIn, RED } from "../engine/value-colours";
+import { hueNamedIn } from "../engine/statements";
 import { type Fading, faintMessages } from "./faint";
 import { deliveryBehind, votesOf } from "./memory";
 import type { Narrator } from "./narration";

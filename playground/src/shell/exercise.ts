@@ -5,10 +5,8 @@ import type { App } from "../app";
 import type { Expectation } from "../engine/abi";
 import { hasKeyword, statementOf, withKeyword } from "../engine/statements";
 import { endOfSteps, hasAnswer, wipesDisk } from "../model/answer";
-import { forbidsWipes } from "../model/deviations";
 import { isFromSearch } from "../model/failure";
 import { isAboutManyRuns } from "../model/goals";
-import { proseOf } from "../model/prose";
 import { lessonOriginal } from "../state/lesson-variation";
 
 /** Whether the page to read shows a single run by hand, which is not from the library. */
@@ -38,23 +36,8 @@ export function isExercise(app: App): boolean {
 function hasOpenGoal(app: App): boolean {
   const all = app.run.state.verdict!.expectations;
   if (hasGeneratedClaims(app) || all.some(isAboutManyRuns)) return false;
-  if (failsBetweenSteps(app) || hasFatalViolation(app)) return false;
+  if (failsBetweenSteps(app) || app.run.state.describe!.fatalViolation) return false;
   return goalsOf(app).some(({ met }) => !met);
-}
-
-/** Whether the run has violated a safety property, so that it fails whatever steps follow. */
-function hasFatalViolation(app: App): boolean {
-  const { checks, expectations } = app.run.state.verdict!;
-  const claimsOf = (e: Expectation) => statementOf(e.text).claims;
-  const unmet = expectations
-    .filter((e) => !e.met)
-    .flatMap(claimsOf)
-    .map((claim) => claim.name);
-  // Any expected violation excuses the others, except one of a property that is expected to hold.
-  const isExcused = expectations.flatMap(claimsOf).some((claim) => claim.kind === "breaks");
-  return checks.some(
-    ({ name, status }) => status === "breaks" && (!isExcused || unmet.includes(name)),
-  );
 }
 
 /** Whether an expectation fails before the last step, so that no further step can repair it. */
@@ -67,9 +50,9 @@ export function failsBetweenSteps(app: App): boolean {
 
 /** Whether a search or a lesson wrote the expectations, to describe a run of its own. */
 export function hasGeneratedClaims({ run, lessons }: App): boolean {
-  const { text } = run.state;
+  const { text, parsed } = run.state;
   return (
-    isFromSearch(proseOf(text, "title"), proseOf(text, "about")) ||
+    isFromSearch(parsed?.title ?? "", parsed?.about?.join(" ") ?? "") ||
     lessons.here !== undefined ||
     lessonOriginal(lessons.paths, text) !== undefined
   );
@@ -83,7 +66,7 @@ export function goalsOf({ run }: App): Expectation[] {
 }
 
 export function isWipeForbidden(app: App): boolean {
-  return isExercise(app) && forbidsWipes(app.run.state.describe!);
+  return isExercise(app) && app.run.state.describe!.forbidsWipes === true;
 }
 
 /** An answer that was loaded or edited as text can have a wipe that the menu does not offer. */

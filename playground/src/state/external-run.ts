@@ -6,6 +6,7 @@ import type { Core } from "../engine/core";
 import { LayoutFlag } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
 import { Layout, words as wordFlag } from "../engine/layout";
+import { loadParser } from "../engine/statements";
 import { Trace } from "../model/trace";
 import { type Detail, detailFlag } from "./detail";
 import type { Run, Source } from "./run";
@@ -28,8 +29,8 @@ export class ExternalRun {
   }
 
   /** Starts an empty run. The diagram shows the nodes in the order of `nodes`. */
-  begin(nodes: string[], most: number): Promise<void> {
-    return this.core.openFeed(nodes, most, this.shape);
+  async begin(nodes: string[], most: number): Promise<void> {
+    await Promise.all([this.core.openFeed(nodes, most, this.shape), loadParser(this.core)]);
   }
 
   /** Shows the events that have arrived; `Host.turnFeed` explains `lag` and `keep`. */

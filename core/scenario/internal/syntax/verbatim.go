@@ -4,8 +4,8 @@ import "strings"
 
 // In a line such as `title Two leaders`, a `#` begins a comment, variables are substituted, and
 // spaces are collapsed. The verbatim form `title="C# or F#?"` keeps its text exactly, and so does
-// `about="…"`. Its only escapes are \", \\ and \n. The page reads and writes the same form in
-// playground/src/model/prose.ts.
+// `about="…"`. Its only escapes are \", \\ and \n. Until the core has loaded, the page reads this
+// form in playground/src/model/prose.ts.
 
 var verbatimEscaper = strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", `\n`)
 

@@ -2,7 +2,12 @@
 
 package main
 
-import "github.com/synodlab/synod/core/scenario"
+import (
+	"github.com/synodlab/synod/core/diagram"
+	"github.com/synodlab/synod/core/scenario"
+)
+
+// The exports of this file need no open run. The page calls them on its own thread.
 
 // outlineScenario says what each line of the input is. The result is the JSON written by
 // scenario.AppendOutline.
@@ -24,4 +29,12 @@ func writeProseLine(n, isAbout uint32) uint32 {
 	}
 	session.out = append(session.out[:0], scenario.ProseLine(keyword, inputText(n))...)
 	return resultSize()
+}
+
+// hueOfValue returns the hue of the color that the input names, or 0 for the neutral hue.
+//
+//go:wasmexport hue
+func hueOfValue(n uint32) uint32 {
+	hue, _ := diagram.HueNamedIn(inputText(n))
+	return uint32(hue)
 }
