@@ -49,12 +49,14 @@ export function optionOwner(protocol: string): string {
 }
 
 export function readSettings(shown: Shown): Settings {
-  const { args: [protocol = ""] = [], options = {} } = protocolLine(shown) ?? {};
+  const { args: [protocol = "", ...words] = [], options = {} } = protocolLine(shown) ?? {};
   const acceptors = new Set(acceptorsOf(shown)).size;
   const sizes = sizesOf(options, acceptors);
   const known =
     optionOwner(protocol) === BREAKABLE &&
     acceptors > 0 &&
+    // A variable may stand for a whole option.
+    words.length === Object.keys(options).length &&
     !VOTERS.some((role) => roleLine(shown, role)?.hasVariables) &&
     Number.isInteger(sizes.promises + sizes.votes);
   const proposers = new Set(PROPOSING.flatMap((role) => declared(shown, role))).size;
@@ -191,7 +193,9 @@ function acceptorsOf(shown: Shown): string[] {
  */
 export function withoutDescription(text: string, original: string): string {
   const theirs = new Set(original.split("\n"));
-  const describes = (s: Statement) => ["about", "note", "expect", "open"].includes(s.keyword);
+  // A line with a prefix also makes the later steps wait, so it must stay.
+  const describes = (s: Statement) =>
+    !s.prefix && ["about", "note", "expect", "open"].includes(s.keyword);
   const [title] = withKeyword(text, "title");
   return edited(text, (s) => {
     if (s.line === title?.line) return "title The same steps, with other settings";

@@ -86,3 +86,13 @@ test("only the library's own description is removed", () => {
     "title The same steps, with other settings\nheal\nexpect valid\n",
   );
 });
+
+test("a description that is also a pause stays", () => {
+  const text = "at 5ms expect quiet\nwhen A1 is down open here\nheal\n";
+  assert.equal(withoutDescription(text, text), text);
+});
+
+test("settings are not searched if a variable hides an option", () => {
+  const text = "each option in adopt=none adopt=lowest\nprotocol textbook $option\nacceptors A1";
+  assert.equal(readSettings(shown(text)).sizes, undefined);
+});

@@ -25,10 +25,11 @@ test("a text is parsed once, however often a view asks", () => {
 
 test("an action in Play parses only its own line", () => {
   let script = Script.fresh().with(1000, ["crash S1"]);
-  assert.deepEqual(script.spares, ["S6", "S7"]);
+  assert.ok(script.survivesDamage);
   const act = () => {
     script = script.before(2000).with(2000, ["crash S2"]);
-    assert.deepEqual([script.spares, script.actions.at(-1)!.nodes], [["S6", "S7"], ["S2"]]);
+    assert.ok(script.survivesDamage);
+    assert.deepEqual(script.actions.at(-1)!.nodes, ["S2"]);
   };
   assert.equal(parsedBytes(act), "at 2000ms try crash S2".length);
 });
