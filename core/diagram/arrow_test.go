@@ -224,6 +224,16 @@ func TestBatchLabelShowsOneValueAndCountsTheRest(t *testing.T) {
 	require.Equal(t, "accept(e725 and 4 more)", string(AppendLabel(nil, s.Log, nil, batch)))
 }
 
+func TestPromiseOfChosenEntriesIsNotLabeledAsEmpty(t *testing.T) {
+	s := newTrace("S1", "S2")
+	m := s.send(0, 1, promise, s.ballot(11))
+	words := *karpNotation
+	words.Batches = map[uint32]trace.Entries{
+		s.Records[m].Message: {Names: []string{"A"}, Chosen: true},
+	}
+	require.Equal(t, "R1(11, chosen, A)", string(AppendLabel(nil, s.Log, &words, m)))
+}
+
 func TestLongLabelIsTruncatedAtACharacterBoundary(t *testing.T) {
 	s := newTrace("S1", "S2")
 	for _, v := range []string{strings.Repeat("ä", 200), strings.Repeat("\xff", 200)} {

@@ -2,6 +2,7 @@ package diagram
 
 import (
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/trace"
@@ -15,6 +16,8 @@ type Words struct {
 	// Withheld lists, in order, the records of notes that were written for a different run. They
 	// are not drawn.
 	Withheld []int
+	// Batches holds, by message ID, the entries of messages that carry more than their records show.
+	Batches map[uint32]trace.Entries
 }
 
 // KindWords is the label format for one kind of message: a word followed by fields in parentheses.
@@ -84,12 +87,16 @@ func AppendLabel(dst []byte, log *trace.Log, w *Words, i int) []byte {
 func (w *Words) appendMessageFields(
 	dst []byte, log *trace.Log, r *trace.Record, fields []Field,
 ) []byte {
+	batch := w.Batches[r.Message]
 	n := 0
 	for _, f := range fields {
+		if f == AcceptedValue && batch.ChosenPrefix > 0 {
+			continue // a placeholder would say that the acceptor has no vote
+		}
 		start := len(dst)
 		dst = appendFieldSeparator(dst, n)
 		open := len(dst)
-		dst = appendMessageField(dst, log, r, f)
+		dst = appendBatchField(dst, log, r, f, &batch)
 		if len(dst) == open {
 			// The field is empty. Omit it, unless it is a promise's accepted number or value. Those
 			// get a placeholder, because it matters that the acceptor has accepted nothing.
@@ -105,6 +112,34 @@ func (w *Words) appendMessageFields(
 		dst = append(dst, ')')
 	}
 	return dst
+}
+
+// appendBatchField is like appendMessageField, but adds the entries that the record leaves out.
+func appendBatchField(
+	dst []byte, log *trace.Log, r *trace.Record, f Field, batch *trace.Entries,
+) []byte {
+	isValue := f == Value || f == AcceptedValue
+	switch {
+	case isValue && len(batch.Names) > maxListedEntries:
+		return appendMore(append(dst, batch.Names[0]...), int64(len(batch.Names)-1))
+	case isValue && len(batch.Names) > 0:
+		return append(dst, strings.Join(batch.Names, " ")...)
+	case f == Seq && batch.LastSlot > 0:
+		dst = append(strconv.AppendInt(dst, r.Slot, 10), "–"...)
+		return strconv.AppendInt(dst, batch.LastSlot, 10)
+	case f == AcceptedNumber && batch.ChosenPrefix > 0:
+		return strconv.AppendInt(append(dst, "chosen up to "...), batch.ChosenPrefix, 10)
+	case f == AcceptedNumber && batch.Chosen:
+		return append(dst, "chosen"...)
+	}
+	return appendMessageField(dst, log, r, f)
+}
+
+// maxListedEntries is the size above which a label names only the first entry of a batch.
+const maxListedEntries = 4
+
+func appendMore(dst []byte, count int64) []byte {
+	return append(strconv.AppendInt(append(dst, " and "...), count, 10), " more"...)
 }
 
 // Absent returns the placeholder to show for field f of a promise whose sender has not accepted
@@ -151,7 +186,7 @@ func appendFieldSeparator(dst []byte, n int) []byte {
 func appendValueField(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	dst = append(dst, log.Names.Bytes(r.Value)...)
 	if f := log.Fact(r); f.Kind == trace.Batch && f.Amount > 1 && r.Value != 0 {
-		dst = append(strconv.AppendInt(append(dst, " and "...), f.Amount-1, 10), " more"...)
+		dst = appendMore(dst, f.Amount-1)
 	}
 	return dst
 }

@@ -1,6 +1,7 @@
 package protocols
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 
@@ -74,6 +75,48 @@ func (m *multiPaxosServer) noteLeasesForDisplay(now paxos.Time) {
 	if m.replica.Role() != paxos.Leader || m.replica.Era().Era != m.tracedConfigNumber {
 		o.leaseUntil = 0
 	}
+}
+
+// entriesInMessage implements Protocol.Batch.
+func entriesInMessage(m *sim.Message) (batch trace.Entries, hasMore bool) {
+	switch m.Kind {
+	case msgReplicaPromise, msgReplicaAccept, msgReplicaAccepted, msgReplicaChosen:
+	default:
+		return batch, false
+	}
+
+	var msg paxos.Message
+	var entries [maxBatchEntries]paxos.Entry
+	if _, err := paxos.DecodeMessage(m.Body, &msg, entries[:]); err != nil {
+		return batch, false // a forged message has no body
+	}
+
+	for i := range msg.Entries {
+		batch.Names = append(batch.Names, entryName(&msg.Entries[i]))
+	}
+	if msg.Kind != paxos.Promise {
+		batch.LastSlot = int64(msg.Span.Hi) - 1
+		return batch, msg.Span.Len() > 1
+	}
+
+	// An acceptor reports no votes for the slots that it knows to be chosen. The candidate must
+	// fetch those first.
+	if msg.Span.Len() == 0 {
+		batch.ChosenPrefix = int64(msg.Chosen)
+	}
+	batch.Chosen = msg.VBallot == paxos.Certain
+	return batch, len(batch.Names) > 1 || batch.Chosen || batch.ChosenPrefix > 0
+}
+
+func entryName(e *paxos.Entry) string {
+	switch e.Kind {
+	case paxos.Value:
+		text, _, _ := bytes.Cut(e.Data, []byte{0}) // any padding follows a zero; see entryData
+		return string(text)
+	case paxos.Configure:
+		return "members"
+	}
+	return "no-op"
 }
 
 func (m *multiPaxosServer) Election() (promised int64, campaigning bool) {

@@ -56,6 +56,8 @@ var multiPaxosProtocol = Protocol{
 	To:       "the first server",
 	MaxNodes: paxos.MaxNodes,
 	Client:   true,
+	Log:      true,
+	Batch:    entriesInMessage,
 	Judged: func(p *sim.Place, o Options) Judged {
 		servers := p.With(sim.Server)
 		j := Judged{

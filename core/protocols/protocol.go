@@ -85,6 +85,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
 )
 
 // Vocabularies lists the notations in which a run can be displayed. Each comes from one
@@ -179,6 +180,11 @@ type Protocol struct {
 	Acts Acts
 	// Client reports whether client nodes issue commands. If not, a scenario has no clients.
 	Client bool
+	// Log reports whether its servers run Multi-Paxos: one leader at a time fills the slots of a log.
+	Log bool
+	// Batch describes a message that carries more than its fields show, and returns false for any
+	// other. It is nil if the protocol has no such messages.
+	Batch func(m *sim.Message) (trace.Entries, bool)
 	// Judged returns the parameters that the safety checks need, such as the quorum size. It is nil
 	// if the protocol has no acceptors.
 	Judged func(p *sim.Place, o Options) Judged

@@ -128,6 +128,7 @@ var textbookLogProtocol = Protocol{
 	To:       "the first server",
 	MaxNodes: paxos.MaxNodes,
 	Client:   true,
+	Log:      true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
 		return Judged{

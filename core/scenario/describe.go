@@ -52,6 +52,8 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	}
 	w.String("schedule", schedule)
 	w.Bool("servesClients", r.Protocol.Client)
+	w.Bool("hasLog", r.Protocol.Log)
+	w.String("machine", r.cluster.Machine.Name)
 
 	w.Open("nodes", '[')
 	for i, name := range r.cluster.Nodes {
@@ -232,7 +234,21 @@ func (r *Run) Words(vocabulary string) *diagram.Words {
 	}
 	w := WordsOf(r.Protocol, vocabulary, r.Log.Kinds[:len(r.Protocol.Kinds)])
 	w.Withheld = r.staleNoteEvents()
+	w.Batches = r.batches
 	return w
+}
+
+// keepBatches makes the run keep the entries of each message whose record would hide some.
+func (r *Run) keepBatches() {
+	if r.Protocol.Batch == nil {
+		return
+	}
+	r.batches = map[uint32]trace.Entries{}
+	r.World.Hooks.Numbered = func(m *sim.Message) {
+		if batch, hasMore := r.Protocol.Batch(m); hasMore {
+			r.batches[m.ID] = batch
+		}
+	}
 }
 
 // WordsOf returns the labels for a protocol's messages in the named notation. kinds lists the

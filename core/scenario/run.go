@@ -68,6 +68,8 @@ type Run struct {
 	pollCount              int    // the number of calls to chargeForRechecks
 	advancedToTime         Micros // the latest time given to AdvanceTo
 
+	batches map[uint32]trace.Entries // see keepBatches
+
 	// Never iterate over the maps below: their random order would make runs nondeterministic.
 	controlBlockSteps    map[*Step]bool       // the steps of the `control` block, if one is running
 	neverRunSteps        []Outcome            // steps that never ran
@@ -100,6 +102,7 @@ type Setup struct {
 	Control  int       // the `control` block to run, counted from 1; 0 for none
 	Rows     bool      // whether to record changes of state variables in the trace
 	Told     bool      // whether to record those that package narrator needs
+	Drawn    bool      // whether to keep the entries of each message, for the labels of Run.Words
 	Finals   *Finals   // final states of earlier `case` blocks, for `same-state`; may be nil
 	Search   Bounds    // the limits for each search; the zero value selects the defaults
 	// Spare, if not nil, is a finished run that the caller no longer needs. The new run reuses its
@@ -160,6 +163,9 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	r.numSharedStatements = common
 	r.controlBlockStart = own
 	r.buildStepSequences(common, own)
+	if setup.Drawn {
+		r.keepBatches()
+	}
 	if err := r.prepareSearches(); err != nil {
 		return nil, err
 	}

@@ -437,7 +437,7 @@ func First(f *File, c Choice) (*Run, error) {
 		if err != nil {
 			return nil, err
 		}
-		r, err := Begin(s, Setup{File: f.Name, Protocol: c.Protocol, Finals: finals})
+		r, err := Begin(s, Setup{File: f.Name, Protocol: c.Protocol, Finals: finals, Drawn: true})
 		if err != nil {
 			return nil, err
 		}

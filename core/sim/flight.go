@@ -61,6 +61,10 @@ func (w *World) transmit(m *Message, body []byte) {
 
 	w.lastMessageID++
 	m.ID = w.lastMessageID
+	if w.Hooks.Numbered != nil {
+		w.Hooks.Numbered(m)
+	}
+
 	l := w.link(m.From, m.To)
 	// Count the message even if it is lost. Random draws are keyed by this count, and losing one
 	// message must not change the delays of all later ones.

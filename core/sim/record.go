@@ -144,6 +144,9 @@ type Machined interface {
 	AppendMachine(dst []byte) []byte
 }
 
+// Process returns the process that runs at n. The caller must not change it.
+func (w *World) Process(n Node) Process { return w.nodes[n].process }
+
 // AppendMachine appends the canonical bytes of the state machine at n, and reports whether it has
 // one.
 func (w *World) AppendMachine(dst []byte, n Node) ([]byte, bool) {

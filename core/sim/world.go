@@ -58,6 +58,8 @@ const (
 type Hooks struct {
 	// Cut is called before and after a node sends m. If it returns true, the node crashes there.
 	Cut func(m *Message, sent bool) bool
+	// Numbered is called when m has got its ID, whether or not it is then lost.
+	Numbered func(m *Message)
 	// Loses is called when m is sent. If it returns true, m is lost.
 	Loses func(m *Message) bool
 	// Writes is called once for each record, in order, as it reaches the disk of n. The result says

@@ -138,7 +138,7 @@ func startScenario(l link.Link) (*scenario.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	var setup scenario.Setup
+	setup := scenario.Setup{Drawn: true}
 	if l.View.HasControl {
 		setup.Control = l.View.Control + 1
 		if setup.Control > len(s.Controls) {

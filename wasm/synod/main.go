@@ -150,6 +150,7 @@ func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	setup := scenario.Setup{
 		Control: int(control),
 		Rows:    true,
+		Drawn:   true,
 		Finals:  finals,
 		Spare:   spare,
 		Search:  scenario.Bounds{States: int(states)},

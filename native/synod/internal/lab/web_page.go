@@ -160,7 +160,7 @@ func runWithoutSearches(file *scenario.File, view link.View) (*scenario.Run, err
 		return nil, err
 	}
 
-	setup := scenario.Setup{File: file.Name, Told: true}
+	setup := scenario.Setup{File: file.Name, Told: true, Drawn: true}
 	if view.HasControl {
 		setup.Control = view.Control + 1
 	}

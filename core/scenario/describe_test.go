@@ -1,0 +1,44 @@
+package scenario
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/diagram"
+	"github.com/synodlab/synod/core/trace"
+)
+
+func TestLabelNamesAllEntriesOfItsMessage(t *testing.T) {
+	const elected = "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nschedule by-hand\n" +
+		"S1 leads\ndeliver all prepare\ndeliver all promise\n"
+	const (
+		onlyS1Votes = "\ndeliver all request\nlose all accept\n"
+		s2Prepares  = "S2 leads\ndeliver prepare S2 -> S1\n"
+	)
+	for label, steps := range map[string]string{
+		"promise(5, 1, A)":             "C1 sends A" + onlyS1Votes + s2Prepares,
+		"promise(5, 1, A B)":           "C1 sends A B" + onlyS1Votes + s2Prepares,
+		"promise(5, 1, D E)":           "C1 sends D E of 1KiB" + onlyS1Votes + s2Prepares,
+		"promise(5, 1, F G)":           "C1 sends F G" + onlyS1Votes + "cut S1 -> S2\n" + s2Prepares,
+		"promise(5, 1, m1 and 5 more)": "C1 sends m1..m6" + onlyS1Votes + s2Prepares,
+		"accept(5, A B, 1–2)": "C1 sends A B" + onlyS1Votes + s2Prepares +
+			"deliver promise S1 -> S2\n",
+		"accepted(1, 1–2)": "C1 sends A B\ndeliver all request\ndeliver all accept\n",
+		"promise(5, chosen up to 1)": "C1 sends A\ndeliver all request\ndeliver accept S1 -> S3\n" +
+			"deliver all accepted\n" + s2Prepares,
+	} {
+		file, err := Parse("", elected+steps, Known())
+		require.NoError(t, err)
+		r, err := First(file, Choice{})
+		require.NoError(t, err)
+
+		var labels []string
+		for i, record := range r.Log.Records {
+			if record.Kind == trace.Send {
+				labels = append(labels, string(diagram.AppendLabel(nil, r.Log, r.Words(""), i)))
+			}
+		}
+		require.Contains(t, labels, label)
+	}
+}
