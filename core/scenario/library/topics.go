@@ -71,8 +71,8 @@ var teachingTopics = []struct{ title, ids string }{
 	{
 		"Multi-Paxos and snapshots",
 		`
-		M-56 E-39 M-55 L-24 X-18 M-58 X-19 X-22 X-24 B-26 B-29 B-28 B-24 B-56 B-59 B-32 B-55 X-12
-		E-40 B-05 B-33 B-34 B-37`,
+		M-56 E-39 M-55 L-24 X-18 M-58 X-19 X-22 X-24 B-26 X-25 B-29 B-28 B-24 B-56 B-59 B-32 B-55
+		X-12 E-40 B-05 B-33 B-34 B-37`,
 	},
 	{
 		"Clients, reads and leases",
