@@ -61,6 +61,7 @@ var quickTests = map[string]string{
 	"broken rules":      "TestCounterexampleOfARuleIsFourClicksFromALinkAndCanBeContinued",
 	"skipping phase 1":  "TestSkippingPhase1IsShownAtOnceAndTheVisitorsRunIsKept",
 	"New run":           "TestNewRunNeedsAtMostEightClicksForABallotAndItsLink",
+	"a log by hand":     "TestZooKeepersCounterexampleIsBuiltWithTheMouse",
 	"partial delivery":  "TestButtonsStayInPlaceWhileABroadcastIsDelivered",
 	"exercises":         "TestExerciseIsSolvedFromAFileAndTheCommandAcceptsTheSavedAnswer",
 	"Learn's exercises": "TestLearnOffersTheExercisesOfTheGuideAndLeadsFromOneToTheNext",

@@ -172,7 +172,7 @@ func buildSite(source, wasm, library, out string) error {
 // pageStyleSheets are the parts of style.css, in the order of their cascade.
 var pageStyleSheets = []string{
 	"src/ui/palette.css", "style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css",
-	"src/shell/views.css", "src/cluster/cluster.css",
+	"src/shell/views.css", "src/cluster/cluster.css", "src/cluster/log-table.css",
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
 	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
 	"src/learn/lesson-figure.css", "src/shell/reading.css",

@@ -112,7 +112,7 @@ func TestEveryScenarioTemplateRunsAndIsCanonicallyFormatted(t *testing.T) {
 	p.press(".textbar", "New")
 	names := eval[[]string](p, `[...document.querySelectorAll(".begin b")]
 		.map((b) => b.textContent)`)
-	require.Len(t, names, 7)
+	require.Len(t, names, 3)
 	require.Empty(t, p.accessibilityViolations())
 	p.press(".begin", "")
 	for _, name := range names {
@@ -132,7 +132,7 @@ func TestReferencePanelFindsAndInsertsStatements(t *testing.T) {
 	t.Parallel()
 	p := open(t, phone, "")
 	p.press(".tabs", "Scenario")
-	p.newScenario("Two proposers")
+	p.newScenario("A hundred runs")
 	p.wait(`document.querySelector(".reference")`)
 	p.do(`const s = document.querySelector(".reference input"); s.value = "memory";
 		s.dispatchEvent(new Event("input"))`)

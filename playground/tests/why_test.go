@@ -67,6 +67,6 @@ func TestBallotViewShowsQuorumsAndLogViewShowsEmptySlots(t *testing.T) {
 	p := open(t, desktop, "#B-26")
 	p.dispatchKey("End")
 	p.press(".views", "Log")
-	p.wait(`document.querySelectorAll(".grid td.hole").length`)
+	p.wait(`document.querySelectorAll(".log-table td.blank").length`)
 	require.Empty(t, p.accessibilityViolations())
 }

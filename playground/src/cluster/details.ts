@@ -18,7 +18,7 @@ export function details(
   const isClient = node.role === "client";
   const lines = linesOf(node, g, Math.floor(place.space / g.text.width));
   const gauges = gaugesOf(cluster, node, g);
-  const tiles = tilesOf(node.log, g);
+  const tiles = tilesOf(cluster, node, g);
   /** The number of lines above gauge i. */
   const above = (i: number) =>
     gauges.slice(0, i).reduce((sum, gauge) => sum + gauge.lines, lines.length);
@@ -35,7 +35,7 @@ export function details(
   const gapX = (isClient ? client.width / 2 : g.radius + 8) + 10;
   const gapY = (isClient ? client.height / 2 : g.radius + 6) + (g.compact ? 2 : 6);
   const centre = clamp(place.x, width / 2 + 2, g.width - width / 2 - 2);
-  const beside = clamp(place.y - height / 2, 2, g.height - height);
+  const beside = clamp(place.y + (place.drop ?? 0) - height / 2, 2, g.height - height);
   // `before` is the share of a part's width that lies to the left of x.
   const { x, y, anchor, before } = {
     left: { x: place.x - gapX, y: beside, anchor: "end", before: 1 },
@@ -91,9 +91,10 @@ export function describeNode(cluster: Cluster, node: FrameNode, g: Geometry): st
   // In Play, leases and clocks change in every frame, which a screen reader cannot follow.
   const gauges = g.detailed ? gaugesOf(cluster, node, g) : [];
   facts.push(...[...(node.rows ?? []), ...gauges].map(({ text }) => text));
-  const log = node.log.slice(-3).map(({ label, kind, chosen, lost }) => {
+  const log = node.log.slice(-3).map(({ label, kind, chosen, lost, contested, ballot }) => {
     if (lost) return "a lost entry";
-    const entry = kind === "noop" ? "an empty entry" : label;
+    const name = kind === "noop" ? "an empty entry" : label;
+    const entry = contested && ballot ? `${name} from ballot ${ballot}` : name;
     return chosen ? entry : `${entry} not yet chosen`;
   });
   if (g.cells && node.role !== "client" && !node.logUnknown)

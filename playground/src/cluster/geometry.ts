@@ -20,6 +20,8 @@ export interface Place extends Point {
   side: "left" | "right" | "above" | "below";
   /** The width that is available for the node's status, state and log. */
   space: number;
+  /** How far below its usual place a block beside the node is drawn. */
+  drop?: number;
 }
 
 export interface Geometry extends Size {
@@ -152,24 +154,30 @@ function ring(
   const [outside, level] = [radius + details + 13, Math.max(radius + 26, details / 2 + 8)];
   // A small ring in a tall box can use the whole width if its details go below the nodes.
   const tall = !compact && m.detailed && servers.length <= 4 && height > 2 * outside + 130;
+  // From six servers on, the links at the top and the bottom would pass over a log beside them.
+  const flat = servers.length > 5;
   const margin = {
     x: compact ? space / 2 + 2 : tall ? space / 2 + 24 : radius + space + 40,
-    y: compact ? outside : level,
+    y: compact || flat ? outside : level,
   };
-  const bottom = tall && servers.length === 3 ? outside : margin.y;
+  const bottom = compact || (tall && servers.length === 3) ? outside : level;
   const angle = (index: number) => (2 * Math.PI * index) / servers.length;
   // A ring with an odd number of servers has none at the bottom, so it can be taller.
   const lowest = Math.max(0.5, ...servers.map((_, i) => -Math.cos(angle(i))));
   // In a box that is too low, cut off some details rather than pile up the servers.
   const ry = Math.max(height - margin.y - bottom, 2.5 * radius) / (1 + lowest);
-  const rx = Math.min(width / 2 - margin.x, Math.max(ry * 1.35, radius * 6));
+  const rx = Math.min(
+    width / 2 - margin.x,
+    Math.max(ry * 1.35, radius * (flat && !compact ? 7.5 : 6)),
+  );
 
   const places = new Map<FrameNode, Place>();
   servers.forEach((node, i) => {
     const [dx, dy] = [Math.sin(angle(i)), -Math.cos(angle(i))];
     const wide = tall && Math.abs(dx) > 0.01 ? "below" : dx < -0.01 ? "left" : "right";
-    const side = compact ? (dy < 0.01 ? "above" : "below") : wide;
-    places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, space });
+    const side = compact || (flat && i === 0) ? (dy < 0.01 ? "above" : "below") : wide;
+    const drop = flat && dy > 0.99 ? details / 2 : 0;
+    places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, space, drop });
   });
   // From six servers on, the details of the upper ones reach the corners of a narrow box.
   if (compact && !m.detailed && servers.length > 5 && clients.length <= 2) {

@@ -3,12 +3,14 @@
 import { nothing, type SVGTemplateResult, svg } from "lit-html";
 import { type FrameNode, WHOLE } from "../engine/frame";
 import { colourOf } from "./colour";
-import { clientSize, type Geometry, type Point, shorten } from "./geometry";
+import { clientSize, type Geometry, type Place, shorten } from "./geometry";
 import { fitted, lettersOf } from "./text-width";
 
 const CROWN = "M-10 6 L-12 -6 L-5.5 -1 L0 -9 L5.5 -1 L12 -6 L10 6 Z";
 /** How far a crown reaches above the center of its disc, as a share of the radius. */
 export const CROWN_TOP = 0.71;
+/** The most letters in the tag of an accepted value. */
+const LONGEST_TAG = 14;
 const PAUSE = "M-3.5 -6 V5 M3.5 -6 V5";
 const POWER = "M0 -8 V-1 M-4.6 -5 A6.8 6.8 0 1 0 4.6 -5";
 
@@ -36,13 +38,15 @@ export function serverDisc(
 /** Draws the value that an acceptor has accepted, as a tag on the lower edge of its disc. */
 export function acceptedTag(
   { accepted }: FrameNode,
-  place: Point,
+  place: Place,
   g: Geometry,
 ): SVGTemplateResult | typeof nothing {
   if (!accepted) return nothing;
   const [letter, height] = g.compact ? [7.4, 16] : [8.8, 22];
-  // The tag may be a little wider than its disc, but must not reach the next one.
-  const text = fitted(accepted.value, Math.floor((2.5 * g.radius) / letter));
+  // The tag must reach neither the next node's tag, nor the details beside its own node.
+  const isBeside = place.side === "left" || place.side === "right";
+  const room = Math.max(2.5 * g.radius, isBeside ? 0 : place.space - height);
+  const text = fitted(accepted.value, Math.min(Math.floor(room / letter), LONGEST_TAG));
   const width = Math.round(lettersOf(text) * letter + height * 0.6);
   const [x, y] = [place.x, place.y + g.radius - height / 4].map(Math.round);
   return svg`<g class="accepted ${colourOf(accepted.owner)}" transform="translate(${x} ${y})">

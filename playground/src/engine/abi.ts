@@ -64,6 +64,10 @@ export interface Describe {
   nodes: { name: string; roles: string[]; leads: boolean }[];
   /** Whether the protocol takes commands from clients. */
   servesClients?: boolean;
+  /** Whether the servers run Multi-Paxos, in which one leader at a time fills the slots of a log. */
+  hasLog?: boolean;
+  /** The replicated state machine, such as "kv". The machine "log" takes any word as a command. */
+  machine?: string;
   vocabularies: string[];
   /** The kinds of message, indexed by a record's type. Absent for a live cluster or trace file. */
   kinds?: { name: string; words?: Words }[];

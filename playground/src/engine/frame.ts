@@ -13,7 +13,7 @@ export interface Cluster {
   /** The chosen values, or those of the first slot of a log that has more than one. */
   quorums?: Quorum[];
   /** The newest sets of members, oldest first, each with the first slot that it governs. */
-  eras?: { from?: number; members: number[] }[];
+  eras?: { from?: number; members: number[] }[] | undefined;
   /** Whether each `owner` stands for the color of a value. See Layout.coloursValues. */
   coloursValues?: boolean;
   /** Whether writes stay unsynced until the visitor syncs them. */
@@ -110,11 +110,13 @@ export interface FrameNode {
     | "paused"
     | "client";
   status: string;
+  /** In a recorded run, the status that Play would show for a server of a replicated log. */
+  summary?: string;
   /** Whether the node is drawn in the upper row, like a proposer above its acceptors. */
   upper?: boolean;
   /** The lines that show the node's state. `fresh` marks a line that has just changed. */
   rows?: { text: string; fresh: boolean }[];
-  /** The value that an acceptor has accepted, and the node that proposed it. */
+  /** The value that an acceptor has accepted, and the node that started its ballot. */
   accepted?: { value: string; owner?: number | undefined } | undefined;
   /** Whether the node is a spare server that has not been started. */
   hidden?: boolean;
@@ -170,6 +172,13 @@ export interface FrameCell {
   disputed?: boolean;
   /** The earlier slot that has the same request. The entry is then a retry, and has no effect. */
   repeats?: number;
+  /** The number of events after which the node had the entry. Play has none of the fields below. */
+  position?: number;
+  executed?: boolean;
+  /** Whether the slot has had votes in more than one ballot, at any nodes. */
+  contested?: boolean;
+  /** The node's last vote in this slot for another value. */
+  replaced?: FrameCell;
 }
 
 /** The fields shared by a message in flight and its arrow in the history. */

@@ -147,3 +147,9 @@ export function condition(trace: Trace, position: number, node: number): Conditi
   const last = conditionChanges.find(trace, node, position).at(-1);
   return last === undefined ? "up" : conditionAfter(trace, last)!;
 }
+
+/** Whether nothing has happened in a run, except that its servers have prepared their disks. */
+export function isBlank(trace: Trace): boolean {
+  for (let i = 0; i < trace.count; i++) if (trace.kind(i) !== Kind.Write) return false;
+  return true;
+}

@@ -13,7 +13,6 @@ import {
 import type { Arrow, Layout } from "../engine/layout";
 import { hueNamedIn } from "../engine/statements";
 import { type Fading, faintMessages } from "./faint";
-import { deliveryBehind, votesOf } from "./memory";
 import type { Narrator } from "./narration";
 
 export interface Moment {
@@ -29,6 +28,8 @@ export interface Moment {
    * such names in braces.
    */
   rows: string[];
+  /** Whether a server of a replicated log shows Play's short status instead of those lines. */
+  summarizes?: boolean;
   fading?: Fading | undefined;
 }
 
@@ -47,26 +48,25 @@ const LONGEST_CELL = 10;
 export function clusterAt(moment: Moment): Cluster {
   const { snapshot, narrator, layout } = moment;
   const { describe } = narrator;
-  const colourOfNode = (n: number | undefined) => (n === undefined ? n : layout.colourOf(n));
-  const coloured = <Part extends { owner?: number | undefined }>(part: Part, label: string) => ({
-    ...part,
-    owner: layout.coloursValues ? ownerOfColour(label) : colourOfNode(part.owner),
-  });
+  const coloured = <Part extends Owned>(part: Part, label: string) =>
+    withColour(part, label, layout);
   const arrows = snapshot.messages.flatMap((m) => (!m.heartbeat && layout.arrowOf(m.id)) || []);
   const faint = faintMessages(arrows, snapshot.events, moment.fading);
+  const rowsOf = (n: number) =>
+    moment.summarizes && snapshot.nodes[n]!.summary ? [] : moment.rows;
   const nodes = snapshot.nodes.map((node, n): FrameNode => {
     const { lease } = node;
     const accepted = acceptedBy(moment, n);
+    const status = (moment.summarizes && node.summary) || node.status;
+    const holder = lease?.holder;
     return {
-      ...coloured(node, ""),
-      ...(lease && { lease: { ...lease, colour: colourOfNode(lease.holder) } }),
+      ...withColouredLog(node, layout),
+      ...(lease && {
+        lease: { ...lease, colour: holder === undefined ? holder : layout.colourOf(holder) },
+      }),
       // In Play, a visitor stops a server. Scenarios, lessons and the account say that it is down.
-      status: node.status === "stopped" ? "down" : node.status,
-      log: node.log.map((cell) => ({
-        ...coloured(cell, cell.label),
-        label: shortLabel(cell.label),
-      })),
-      rows: moment.rows.flatMap((row) => line(moment, row, n) ?? []),
+      status: status === "stopped" ? "down" : status,
+      rows: rowsOf(n).flatMap((row) => line(moment, row, n) ?? []),
       accepted: accepted && coloured(accepted, accepted.value),
     };
   });
@@ -79,30 +79,51 @@ export function clusterAt(moment: Moment): Cluster {
   });
   const hasRow = (n: number) => (row: string) =>
     describe.rows.find((r) => r.name === rowsIn(row)[0])?.nodes?.includes(n) ?? true;
+  // The clients of a log stand in the corners, and need no space around the servers.
+  const reservedRows = (_: FrameNode, n: number) =>
+    moment.summarizes && describe.hasLog && nodes[n]!.upper
+      ? 0
+      : rowsOf(n).filter(hasRow(n)).length;
+  // Outside a lesson, a list of members that are simply all the servers says nothing.
+  const hasSameMembers = snapshot.eras?.length === 1 && !nodes.some((node) => node.outsider);
   return {
     ...snapshot,
+    ...(moment.summarizes && hasSameMembers && { eras: undefined }),
     nodes,
     messages,
     coloursValues: layout.coloursValues,
     quorums: (snapshot.quorums ?? []).map((quorum) => coloured(quorum, quorum.value)),
-    rows: Math.max(0, ...nodes.map((_, n) => moment.rows.filter(hasRow(n)).length)),
+    rows: Math.max(0, ...nodes.map(reservedRows)),
     longestCell: Math.min(snapshot.longestCell ?? 0, LONGEST_CELL),
   };
 }
 
+type Owned = { owner?: number | undefined };
+
+/** Replaces the `owner` of a part by the color that the diagram gives to it, or to its label. */
+function withColour<Part extends Owned>(part: Part, label: string, layout: Layout): Part {
+  if (layout.coloursValues) return { ...part, owner: ownerOfColour(label) };
+  return { ...part, owner: part.owner === undefined ? undefined : layout.colourOf(part.owner) };
+}
+
+/** Returns a node of a snapshot in the diagram's colors, with its log ready to be drawn. */
+export function withColouredLog(node: FrameNode, layout: Layout): FrameNode {
+  const log = node.log.map((cell) => ({
+    ...withColour(cell, cell.label, layout),
+    label: shortLabel(cell.label),
+  }));
+  return { ...withColour(node, "", layout), log };
+}
+
 /** Returns the value that a node has accepted, if its lines of state show that value too. */
 function acceptedBy(moment: Moment, node: number): FrameNode["accepted"] {
-  const { trace } = moment.narrator;
   const showsValue = (row: string) =>
     rowsIn(row).includes("accepted_value") && line(moment, row, node);
   const value = moment.rows.some(showsValue) && line(moment, "{accepted_value}", node)?.text;
   if (!value) return undefined;
-  const vote = votesOf
-    .find(trace, node, moment.snapshot.events)
-    .filter((i) => trace.value(i) === value)
-    .at(-1);
-  const request = vote === undefined ? -1 : deliveryBehind(trace, vote);
-  return { value, owner: request < 0 ? undefined : trace.from(request) };
+  // The state is ahead of the last vote until the disk has synced.
+  const vote = moment.snapshot.nodes[node]!.accepted;
+  return { value, owner: vote?.value === value ? vote.owner : undefined };
 }
 
 /** Returns the `owner` that has the color named in a label. */

@@ -6,7 +6,7 @@ import { Kind, NO_NUMBER } from "../engine/core.gen";
 import type { Trace } from "../model/trace";
 import type { StateView } from "../state/store";
 import { ballotBoard, slotAt } from "./ballots";
-import { logGrid } from "./log-grid";
+import { logBoard } from "./logs";
 import { isSearchAlone } from "./search-results";
 import { tables } from "./state-tables";
 
@@ -41,7 +41,7 @@ export function stateViews(app: App): TemplateResult | typeof nothing {
   if (log) views.push(["log", "Log"]);
   const wanted = app.store.state.stateView;
   const chosen = views.some(([v]) => v === wanted) ? wanted : "table";
-  const content = { table: tables, ballots: ballotBoard, log: logGrid }[chosen](app);
+  const content = { table: tables, ballots: ballotBoard, log: logBoard }[chosen](app);
   if (views.length === 1) return html`${content}`;
   return html`<div class="views" role="group" aria-label="View of the state">
       ${views.map(

@@ -1,24 +1,17 @@
-// The newest slots of all logs, with a row for each server and a column for each slot.
+// Chooses the slots that Play's tables of the logs show.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { colourOf } from "../cluster/colour";
+import { MAX_SLOTS } from "../cluster/columns";
 import { clamp } from "../cluster/geometry";
-import type { Frame, FrameCell, FrameNode } from "../engine/frame";
+import { cellName, logKey, logTable, slotCell } from "../cluster/log-table";
+import type { Frame, FrameNode } from "../engine/frame";
 import { servers } from "./actions";
-
-/** A frame holds this many slots of each log. */
-const MAX_SLOTS = 16;
 
 const EVIDENCE_SLOTS = 4;
 
-/** A frame has only the end of a long log. */
-const OMITTED = html`<td title="An older entry">…</td>`;
-
-const inSlot = (log: FrameCell[], slot: number) => log.find((cell) => cell.slot === slot);
-
-export const cellName = (cell: FrameCell) => (cell.kind === "noop" ? "no-op" : cell.label);
-
-export function logTable(frame: Frame, width: number): TemplateResult {
+/** The table of the newest slots that fit. Its columns stay in place while the logs grow. */
+export function newestSlotsTable(frame: Frame, width: number): TemplateResult {
   const rows = servers(frame).filter((node) => !node.hidden);
   const cells = rows.flatMap((node) => node.log);
   const letters = Math.max(5, ...cells.map((c) => cellName(c).length + (c.ballot?.length ?? 0)));
@@ -27,20 +20,12 @@ export function logTable(frame: Frame, width: number): TemplateResult {
   // A slot with two chosen values matters more than the newest slots.
   const disputed = cells.find((cell) => cell.disputed)?.slot;
   const first = Math.min(newest, disputed ?? newest);
-  const slots = Array.from({ length: count }, (_, i) => first + i);
-  return html`<table class="log-table" aria-label="The logs" translate="no">
-    <thead>
-      <tr>
-        <th scope="col">Server</th>
-        <th scope="col">Promised</th>
-        ${slots.map((slot, i) => html`<th scope="col">${i ? slot : `Slot ${slot}`}</th>`)}
-      </tr>
-    </thead>
-    <tbody>${rows.map((node) => row(node, slots, disputed))}</tbody>
-  </table>
-  <p class="log-key">
-    Value | ballot. A filled entry is known to be chosen.
-  </p>`;
+  const columns = Array.from({ length: count }, (_, i) => ({
+    first: first + i,
+    last: first + i,
+  }));
+  // The key has space for one line only.
+  return html`${logTable(rows, columns)}${logKey([])}`;
 }
 
 /** Returns the frame with logs that end near its conflict, so that `count` cells include it. */
@@ -67,11 +52,8 @@ export function evidenceTable(frame: Frame, saved: number): TemplateResult {
   const outline = staleServer ? "" : frame.conflict ? "disputed" : "saved";
   const first = Math.max(1, Math.min(newest - EVIDENCE_SLOTS + 1, marked || newest));
   const slots = Array.from({ length: EVIDENCE_SLOTS }, (_, i) => first + i);
-  const cell = (node: FrameNode, slot: number) => {
-    const log = cellsOf(node);
-    const isOlder = log.length >= MAX_SLOTS && slot < log[0]!.slot;
-    return isOlder ? OMITTED : entry(inSlot(log, slot), slot === marked ? outline : "", false);
-  };
+  const cell = (node: FrameNode, slot: number) =>
+    slotCell(cellsOf(node), slot, { mark: slot === marked ? outline : "", withBallot: false });
   return html`<table class="log-table evidence" aria-label="The logs" translate="no">
     <thead>
       <tr>
@@ -88,33 +70,4 @@ export function evidenceTable(frame: Frame, saved: number): TemplateResult {
       )}
     </tbody>
   </table>`;
-}
-
-function row(node: FrameNode, slots: number[], disputed: number | undefined): TemplateResult {
-  const last = node.log.at(-1)?.slot;
-  const oldest = node.log[0]?.slot ?? 0;
-  const cellAt = (slot: number) =>
-    slot < oldest && node.log.length >= MAX_SLOTS
-      ? OMITTED
-      : entry(inSlot(node.log, slot), slot === disputed ? "disputed" : "", true);
-  const cells =
-    last !== undefined && last < slots[0]!
-      ? html`<td class="behind" colspan=${slots.length}>Its log ends at slot ${last}.</td>`
-      : slots.map(cellAt);
-  return html`<tr class="is-${node.role} ${colourOf(node.owner)}">
-    <th scope="row" title=${node.status}>${node.name}</th>
-    <td>${node.promised ?? "–"}</td>
-    ${cells}
-  </tr>`;
-}
-
-function entry(cell: FrameCell | undefined, mark: string, withBallot: boolean): TemplateResult {
-  if (!cell) return html`<td class="blank ${mark}"></td>`;
-  const state = cell.lost ? "lost" : cell.chosen || cell.disputed ? "chosen" : "accepted";
-  const label = cellName(cell);
-  const title = `${label}, ${state}${cell.ballot ? ` in ballot ${cell.ballot}` : ""}`;
-  const classes = [state, cell.kind, mark, cell.repeats ? "repeats" : "", colourOf(cell.owner)];
-  return html`<td class=${classes.join(" ")} title=${title}>
-    ${label}<small>${(withBallot && cell.ballot) || nothing}</small>
-  </td>`;
 }

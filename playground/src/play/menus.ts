@@ -2,6 +2,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { clamp, type Geometry, type Point } from "../cluster/geometry";
+import { cellName } from "../cluster/log-table";
 import {
   type Frame,
   type FrameCell,
@@ -11,7 +12,6 @@ import {
 } from "../engine/frame";
 import { damageDisk, isSlow, listed, timeOut, toggleClock } from "./actions";
 import type { Controller } from "./controller";
-import { cellName } from "./log-table";
 import { slowClock } from "./safeguards";
 import { send } from "./store-form";
 

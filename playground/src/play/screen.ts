@@ -19,7 +19,7 @@ import { Controller } from "./controller";
 import { backToNow, controls, progress, rewindableHistory } from "./controls";
 import { listenDrops } from "./drop";
 import { ending } from "./ending";
-import { logTable, showingConflict } from "./log-table";
+import { newestSlotsTable, showingConflict } from "./log-table";
 import { menuButtons, messageMenu, serverMenu } from "./menus";
 import { panel } from "./panel";
 import { copyLink, openShare } from "./share";
@@ -237,7 +237,9 @@ class Screen {
     const { play, historySize: size } = this;
     // The recorded history covers a span of time that does not suit every window.
     if (play.loading && !play.showsLogs) return html``;
-    return play.showsLogs ? logTable(frame, size.width) : rewindableHistory(play, frame, size);
+    return play.showsLogs
+      ? newestSlotsTable(frame, size.width)
+      : rewindableHistory(play, frame, size);
   }
 
   /** Explains why time has stopped, after a failure or at a limit. */

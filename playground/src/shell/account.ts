@@ -11,6 +11,7 @@ import { isFromSearch, VARIED_FAILURE_TITLE } from "../model/failure";
 import { lapseAt } from "../model/lapses";
 import { keyMoments, type Moment } from "../model/moments";
 import type { Narrator } from "../model/narration";
+import { isBlank } from "../model/navigation";
 import { expectedFailure, type Outcome, outcomeOf } from "../model/outcome";
 import { proseOf } from "../model/prose";
 import { isSingleValue, reasonInStep } from "../model/reasons";
@@ -124,7 +125,7 @@ function endingTitle(app: App, { violated }: Outcome): string {
 
 export function ending(app: App): Part {
   const { trace, verdict } = app.run.state;
-  if (!verdict || !trace.count) return nothing;
+  if (!verdict || isBlank(trace)) return nothing;
   const outcome = outcomeToState(app);
   if (!isWorthStating(app, outcome)) return nothing;
   const { violated, text, position } = outcome;

@@ -71,6 +71,7 @@ function compose(app: SettingsApp, snapshot: Snapshot, playhead: number): Cluste
     layout: state.layout!,
     cells: table.at(snapshot.events),
     rows: rowsShown(app),
+    summarizes: !wordedRows(app),
     fading: fading(app),
   });
   for (const [n, node] of cluster.nodes.entries()) node.hidden = state.hidden.includes(n);

@@ -5,6 +5,7 @@ import type { App } from "../app";
 import { type Statement, statementsOf } from "../engine/statements";
 import { hasBallots } from "../model/reasons";
 import { ballotBoard } from "../panels/ballots";
+import { logBoard } from "../panels/logs";
 import { isSearchAlone } from "../panels/search-results";
 import { isFromLibrary } from "./account";
 import { isOpenEnded } from "./moves";
@@ -40,7 +41,15 @@ export function hidesDisks(app: App): boolean {
   return !statementsOf(app.run.state.text).some(isAboutDisks);
 }
 
-export function ballotPanel(app: App): TemplateResult | typeof nothing {
+/** The table below the picture: the logs of a replicated log, or the ballots of a single value. */
+export function tablePanel(app: App): TemplateResult | typeof nothing {
+  if (!app.run.state.describe?.hasLog || isSearchAlone(app)) return ballotPanel(app);
+  return html`<div class="lesson-panels log-panel" role="group" aria-label="Table of the logs">
+    <section><h2>Logs</h2>${logBoard(app)}</section>
+  </div>`;
+}
+
+function ballotPanel(app: App): TemplateResult | typeof nothing {
   if (!looksLikeLesson(app)) return nothing;
   return html`<div class="lesson-panels" tabindex="0" role="group" aria-label="Ballot table">
     <section><h2>Ballots</h2>${ballotBoard(app)}</section>

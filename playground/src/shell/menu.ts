@@ -6,6 +6,7 @@ import type { Hit } from "../diagram/scene";
 import { Deed } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
 import { type GameApp, nodeMoves } from "../learn/game";
+import { takesAnyCommand, unansweredCommands } from "../model/commands";
 import { MENU_ENTRIES } from "../model/menu-entries";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { staysOut } from "../model/setbacks";
@@ -14,10 +15,13 @@ import type { Menu } from "../state/store";
 import { menuView } from "../ui/menu";
 import { isExercise, isWipeForbidden } from "./exercise";
 import { actOnMessage, actOnNode, addStep, delayBy } from "./moves";
-import { askForValue, requestVerb } from "./run-forms";
+import { askForValue, askToResend, requestVerb } from "./run-forms";
 
 /** How much later a delayed message arrives in a timed run. */
 const DELAY_MS = 50;
+
+/** The most commands that a client's menu offers to resend. */
+const MAX_RESENDS = 4;
 
 type Offer = Pick<Menu, "title" | "items">;
 
@@ -140,6 +144,7 @@ function nodeItems(app: GameApp, node: number): Offer | undefined {
             : [MENU_ENTRIES.pause, act(Deed.Pause)],
           ...lead,
         ];
+  if (verb === "sends") items.unshift(...resendItems(app, node));
   if (verb)
     items.unshift([
       verb === "sends" ? "Send a command…" : "Propose a value…",
@@ -148,6 +153,15 @@ function nodeItems(app: GameApp, node: number): Offer | undefined {
   const addToAnswer = (step: string) => addStep(app, step);
   items.push(...isolationItems(app, node, isExercise(app) ? addToAnswer : undefined));
   return { title: () => narrator.title(node), items };
+}
+
+/** Offers to send a client's latest unanswered commands again. An exercise has no such step. */
+function resendItems(app: App, client: number): [string, () => void][] {
+  const { trace, position, describe } = app.run.state;
+  if (!describe!.hasLog || !takesAnyCommand(describe!) || isExercise(app)) return [];
+  return unansweredCommands(trace, client, position)
+    .slice(-MAX_RESENDS)
+    .map((command) => [`Resend ${command}…`, () => askToResend(app, client, command)]);
 }
 
 export function menu(app: App): TemplateResult | typeof nothing {

@@ -7,7 +7,7 @@ import { hasKeyword, statementOf } from "../engine/statements";
 import type { GameApp } from "../learn/game";
 import { partsOf, withAnswer } from "../model/answer";
 import { withoutFinding } from "../model/failure";
-import { eventForAction, messageEvents, startOfStep } from "../model/navigation";
+import { eventForAction, isBlank, messageEvents, startOfStep } from "../model/navigation";
 import { joinDeliveries } from "../model/script-edits";
 import { grow, root } from "../state/branches";
 import { firstEventOf } from "../state/landing";
@@ -30,7 +30,7 @@ export function isOpenEnded(app: App): boolean {
 export function isOwnRun(app: App): boolean {
   const { run } = app;
   // Without a step, a shared run has nothing to read.
-  const isEmpty = run.isSettled && run.state.trace.count === 0;
+  const isEmpty = run.isSettled && isBlank(run.state.trace);
   const isContinued = app.store.state.continued === run.originalText;
   const isBegun = isNewRun(app) || run.state.branch > 0 || isEmpty || isContinued;
   return isExercise(app) || (isOpenEnded(app) && isBegun);
@@ -39,7 +39,8 @@ export function isOwnRun(app: App): boolean {
 /** Whether the visitor is at the end of such a run. As in the game, a click then delivers. */
 export function isBuilding(app: App): boolean {
   const { position, trace } = app.run.state;
-  return isOpenEnded(app) && (position >= trace.count || !app.run.isSettled);
+  const isAtEnd = position >= trace.count || isBlank(trace);
+  return isOpenEnded(app) && (isAtEnd || !app.run.isSettled);
 }
 
 let queue = Promise.resolve();
@@ -81,7 +82,8 @@ async function add(app: App, step: string, event: number, text?: string): Promis
   const { session } = app;
   const { state } = session.run;
   if (!step) return session.toast("This action is not possible at this point of the run.");
-  if (isBuilding(app) && event >= state.trace.count - 1) return await append(app, [step], text);
+  const isAtEnd = event >= state.trace.count - 1 || isBlank(state.trace);
+  if (isBuilding(app) && isAtEnd) return await append(app, [step], text);
   // An earlier action could change the opening steps.
   if (isExercise(app))
     return session.toast(
@@ -140,9 +142,9 @@ async function undoIfImpossible(
   );
 }
 
-/** Shows the end of an exercise with fewer steps. Undo or Redo brings the others back. */
-export async function shortenAnswer(app: App, text: string): Promise<void> {
-  // An answer that was just opened has no history to go back in.
+/** Shows the end of a run with fewer steps. Undo or Redo brings the others back. */
+export async function startOver(app: App, text: string): Promise<void> {
+  // A run that was just opened has no history to go back in.
   if (app.run.state.branches.length) await app.session.undoAll(text);
   else await app.session.rewrite(text, "a new start", "");
   await settled(app);
@@ -162,12 +164,24 @@ export async function undo(app: App): Promise<void> {
   const known = branches.length ? branches : root(text, position).branches;
   const tree = grow({ branches: known, branch: -1 }, shorter, "one step fewer", 0);
   app.run.set({ branches: tree.branches });
-  await shortenAnswer(app, shorter);
+  await startOver(app, shorter);
 }
 
 /** Adds a step at the current moment. */
 export function addStep(app: App, step: string): void {
   enqueue(app, () => add(app, step, app.run.state.position - 1));
+}
+
+/** Adds a step that sends messages, and moves the focus to the button that delivers them. */
+export function addBroadcast(app: App, step: string): void {
+  addStep(app, step);
+  // The keyboard continues with the new broadcast, so that Enter alone completes the ballot.
+  enqueue(app, async () => {
+    await new Promise(requestAnimationFrame);
+    document
+      .querySelector<HTMLElement>(".next-moves:focus-within .delivery")
+      ?.focus({ preventScroll: true });
+  });
 }
 
 export function actOnNode(app: App, deed: Deed, node: number): void {

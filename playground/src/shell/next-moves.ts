@@ -12,14 +12,16 @@ import type { SettingsApp } from "../panels/settings-form";
 import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { isExercise, isSolved } from "./exercise";
+import { logMoves } from "./log-moves";
 import {
+  addBroadcast,
   addStep,
   deliver,
   enqueue,
   isBuilding,
   isOpenEnded,
   isOwnRun,
-  shortenAnswer,
+  startOver,
 } from "./moves";
 import { requestVerb, suggestedValue } from "./run-forms";
 import { answerSoFar, stepsSoFar } from "./take-over";
@@ -39,18 +41,20 @@ export function nextMoves(app: App): TemplateResult {
   // The newest message continues the story, so its button stands out.
   const newest = Math.max(...shown.map(({ waiting }) => waiting.at(-1)!.send));
   const needsMove = !isSolved(app);
+  const needsStart = needsMove && !shown.length;
   const buttons = (group: Group) =>
     deliveryButtons(app, group, needsMove && group.waiting.at(-1)!.send === newest);
   const hasClients = app.run.state.describe!.nodes.some(({ roles }) => roles.includes("client"));
   const firstAction = hasClients
-    ? "a client to send a command"
+    ? "a client to type a command"
     : "a proposer to choose its value";
   const older = html`<details class="older">
     <summary>Older messages in flight (${folded.flatMap((g) => g.waiting).length})</summary>
     <div class="next-moves">${folded.map(buttons)}</div>
   </details>`;
   return html`<div class="next-moves" role="group" aria-label="Next steps">
-      ${proposalButtons(app, needsMove && !shown.length)} ${syncButtons(app)} ${shown.map(buttons)}
+      ${proposalButtons(app, needsStart)} ${logMoves(app, needsStart)} ${syncButtons(app)}
+      ${shown.map(buttons)}
     </div>
     ${folded.length ? older : nothing}
     ${
@@ -110,7 +114,7 @@ function takeOver(app: SettingsApp): void {
   app.player.stop();
   enqueue(app, async () => {
     const { state } = app.run;
-    if (isExercise(app)) return await shortenAnswer(app, await answerSoFar(state, app.core));
+    if (isExercise(app)) return await startOver(app, await answerSoFar(state, app.core));
     const title = isOpenEnded(app) ? "" : CONTINUED_TITLE;
     const text = await stepsSoFar(state, app.core, title);
     // At the end of a run there is nothing to drop, so the text alone does not show the takeover.
@@ -218,18 +222,7 @@ function proposalButtons(app: App, isNext: boolean): TemplateResult[] {
   return proposers.map((n, i) => {
     const step = `${describe!.nodes[n]!.name} proposes ${suggestedValue(app, n)}`;
     return html`<button class="act ${isNext && i === 0 ? "next" : ""}"
-      @click=${oncePerDoubleClick(() => propose(app, step))}>${step}</button>`;
-  });
-}
-
-function propose(app: App, step: string): void {
-  addStep(app, step);
-  // The keyboard continues with the new broadcast, so that Enter alone completes the ballot.
-  enqueue(app, async () => {
-    await new Promise(requestAnimationFrame);
-    document
-      .querySelector<HTMLElement>(".next-moves:focus-within .delivery")
-      ?.focus({ preventScroll: true });
+      @click=${oncePerDoubleClick(() => addBroadcast(app, step))}>${step}</button>`;
   });
 }
 

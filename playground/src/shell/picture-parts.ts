@@ -8,7 +8,7 @@ import { searchBoard } from "../panels/search-board";
 import { settingsAnswer } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
 import { stateViews } from "../panels/state-views";
-import { ballotPanel } from "./lesson-look";
+import { tablePanel } from "./lesson-look";
 import { narrow } from "./pickers";
 
 /** Renders the tables below the picture. */
@@ -16,8 +16,8 @@ export function tables(app: App): TemplateResult | typeof nothing {
   const { reading, staged } = app.store.state;
   if (app.calm && app.lessons.here) return lessonPanels(app, app.lessons.here);
   if (!reading || staged) return stateViews(app);
-  // On a phone, the ballots are part of the account.
-  return narrow.matches ? nothing : ballotPanel(app);
+  // On a phone, the table is part of the account.
+  return narrow.matches ? nothing : tablePanel(app);
 }
 
 /** Renders the search results that replace the diagram, or the notice about hidden nodes. */

@@ -12,6 +12,7 @@ import { isGame } from "../learn/game";
 import { hasAnswer, withAnswer } from "../model/answer";
 import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import type { Fading } from "../model/faint";
+import { isBlank } from "../model/navigation";
 import { withoutSteps } from "../model/script-edits";
 import type { CompareApp } from "../panels/compare";
 import { shownAnswer } from "../panels/counterexample";
@@ -24,17 +25,21 @@ import { codeLabel } from "./code-label";
 import { isExercise, isSolved } from "./exercise";
 import { keepMovesInSight, nextExercise, saveButton, tally, wipeNotice } from "./exercise-parts";
 import { areInherited, goalList, unmetExpectations } from "./expectations";
-import { ballotPanel, looksLikeLesson } from "./lesson-look";
-import { enqueue, isActing, isBuilding, isNewRun, shortenAnswer, undo } from "./moves";
+import { looksLikeLesson, tablePanel } from "./lesson-look";
+import { enqueue, isActing, isBuilding, isNewRun, startOver, undo } from "./moves";
 import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
 import { cases, narrow } from "./pickers";
 import { askForHeading } from "./run-forms";
+import { runKind } from "./run-kind";
 import { runSettings } from "./run-settings";
 
 const INVITATION = "You are the network: no message arrives until you deliver it.";
 const PURPOSE =
   "A value is chosen when a quorum of acceptors accepts it in one ballot. " +
   "Safety means that no second value is ever chosen.";
+const LOG_PURPOSE =
+  "A leader proposes a command for each slot of a log. " +
+  "The command is chosen when a quorum of servers accepts it in one ballot.";
 
 export function readingPage(app: SettingsApp): TemplateResult {
   const { open, trace, branch } = app.run.state;
@@ -56,7 +61,7 @@ export function readingPage(app: SettingsApp): TemplateResult {
   const describe = html`<button class="jump" @click=${() => askForHeading(app)}>
     ${title ? "Change the title" : "Add a title"}</button>`;
   // On a phone, the invitation below the picture is not on the first screen.
-  const invites = narrow.matches && trace.count > 0 && !app.counterexamples.askedFrom;
+  const invites = narrow.matches && !isBlank(trace) && !app.counterexamples.askedFrom;
   const change = html`<button class="jump"
     @click=${() => app.openMessageList()}>Change this run</button>`;
   // An exercise does not offer this, because an edit there can change its opening steps.
@@ -78,7 +83,8 @@ export function readingPage(app: SettingsApp): TemplateResult {
       ${shownAnswer(app)}
       ${lead ? html`<p class="about as-typed">${lead}</p>` : nothing}
       ${rulesFirst ? derived(rules) : nothing}
-      ${selection(app)} ${derived(changes)} ${runSettings(app)}
+      ${selection(app)} ${derived(changes)} ${isNew ? settled(runKind) : nothing}
+      ${runSettings(app)}
       ${movesFirst ? settled(goalList) : nothing}
     </div>
     <div class="afterword ${isExercise(app) ? "peeks" : ""}" aria-busy=${isActing()}
@@ -94,7 +100,7 @@ export function readingPage(app: SettingsApp): TemplateResult {
       ${settled(nextExercise)} ${settled(wipeNotice)}
       ${unmetFirst ? nothing : unmet} ${movesFirst ? nothing : settled(goalList)}
       ${searchLine(app)} ${cases(app)} ${rulesFirst ? nothing : derived(rules)}
-      ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? ballotPanel(app) : nothing}
+      ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? tablePanel(app) : nothing}
       ${derived(aboutOriginal)} ${movesFirst ? nothing : moves} ${trySettings(app)}
       ${isExercise(app) ? nothing : workbench}
       ${notation(app)}
@@ -126,13 +132,22 @@ export function scrollToTop(added: Element | undefined): void {
 
 export function defaultHeading(app: App, isNew: boolean): { title: string; about: string } {
   if (isExercise(app)) return { title: "An exercise", about: INVITATION };
-  if (isNew) return { title: "A new run of Paxos", about: INVITATION };
+  const hasLog = app.run.state.describe?.hasLog;
+  if (isNew)
+    return { title: `A new run of ${hasLog ? "Multi-Paxos" : "Paxos"}`, about: INVITATION };
+  if (hasLog) return { title: "A run of Multi-Paxos", about: LOG_PURPOSE };
   if (looksLikeLesson(app)) return { title: "A run of Paxos", about: PURPOSE };
   return { title: "Untitled run", about: "" };
 }
 
 function notation(app: App): TemplateResult | typeof nothing {
-  if (!app.run.state.trace.count || !looksLikeLesson(app)) return nothing;
+  const { trace, describe, words } = app.run.state;
+  if (isBlank(trace)) return nothing;
+  if (describe?.hasLog && words === describe.vocabularies[0])
+    return html`<p class="quiet">Prepare, promise and accept begin with their ballot. A promise
+      adds the ballot and the entries of earlier votes, or nil if it reports none. An accept adds
+      its entries and their slots.</p>`;
+  if (!looksLikeLesson(app)) return nothing;
   return html`<p class="quiet">A message begins with its ballot. A promise adds the acceptor's last
     vote, or nil if it reports none. In Paxos, a vote also counts as a promise.</p>`;
 }
@@ -204,10 +219,10 @@ function wayBack(app: SettingsApp): [name: string, possible: boolean, action: ()
       : "Back to your run";
     return [name, true, () => app.counterexamples.goBack()];
   }
-  const dropAnswer = () => shortenAnswer(app, withAnswer(session.text, []));
+  const dropAnswer = () => startOver(app, withAnswer(session.text, []));
   if (isExercise(app)) return ["Start again", hasAnswer(session.text), dropAnswer];
   // The first click keeps the settings, and a second one resets them too.
-  if (isNewRun(app) && trace.count)
+  if (isNewRun(app) && !isBlank(trace))
     return ["Start again", true, () => session.undoAll(withoutSteps(session.text))];
   if (isNewRun(app))
     return [branch ? "Reset all" : "Start again", branch > 0, () => session.undoAll()];

@@ -1,14 +1,16 @@
-// The dialogs in which a visitor types a value to propose, or a title for the run.
+// The dialogs in which a visitor types a value to propose, a command, or a title for the run.
 
-import { html, type TemplateResult } from "lit-html";
+import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Describe } from "../engine/abi";
 import { Kind, Note } from "../engine/core.gen";
 import { statementOf, withKeyword } from "../engine/statements";
+import { nextCommand, takesAnyCommand } from "../model/commands";
 import { withoutFinding } from "../model/failure";
 import { isSingleValue } from "../model/reasons";
 import { typedValue, valueWord, withHeading } from "../model/script-edits";
 import { Dialog } from "../ui/dialog";
+import { latestLeader, serversOf } from "./log-moves";
 import { addStep, enqueue } from "./moves";
 
 /** These are not names of colors, which would clash with the colors of the proposers. */
@@ -41,6 +43,7 @@ export function askForValue(app: App, node: number): void {
   const verb = requestVerb(describe, node);
   const start = `${describe.nodes[node]!.name} ${verb}`;
   const isCommand = verb === "sends";
+  const command = takesAnyCommand(describe) ? nextCommand(app.run.state.trace, describe) : "";
   const problemOf = (value: string): string => {
     if (!value.trim()) return "Type something other than spaces.";
     if (!isCommand && namesVariable(app, value))
@@ -49,13 +52,32 @@ export function askForValue(app: App, node: number): void {
   };
   const field = html`<label>${start}
     <input required autocomplete="off" autocapitalize="off" @input=${validated(problemOf)}
-      .value=${isCommand ? "m9" : typedValue(suggestedValue(app, node))}></label>`;
+      .value=${isCommand ? command : typedValue(suggestedValue(app, node))}></label>
+    ${isCommand && describe.hasLog ? serverField(app) : nothing}`;
+  const stepFor = ([value = "", server]: string[]): string =>
+    isCommand
+      ? `${start} ${value.trim()}${server ? ` to ${server}` : ""}`
+      : `${start} ${valueWord(value)}`;
   ask(
     isCommand ? "Send a command" : "Propose a value",
     field,
     isCommand ? "Send" : "Propose",
-    ([value = ""]) => addStep(app, `${start} ${isCommand ? value.trim() : valueWord(value)}`),
+    (texts) => addStep(app, stepFor(texts)),
   );
+}
+
+/** Asks to which server a client should send a command again. */
+export function askToResend(app: App, client: number, command: string): void {
+  const start = `${app.run.state.describe!.nodes[client]!.name} resends ${command}`;
+  ask(start, serverField(app), "Resend", ([server]) => addStep(app, `${start} to ${server}`));
+}
+
+function serverField(app: App): TemplateResult {
+  const describe = app.run.state.describe!;
+  const leader = latestLeader(app);
+  const option = (n: number) =>
+    html`<option ?selected=${n === leader}>${describe.nodes[n]!.name}</option>`;
+  return html`<label>to the server <select>${serversOf(describe).map(option)}</select></label>`;
 }
 
 function namesVariable(app: App, value: string): boolean {
@@ -109,7 +131,7 @@ function ask(
 ): void {
   const submit = (e: Event): void => {
     const form = (e.target as HTMLButtonElement).form!;
-    const inputs = form.querySelectorAll<HTMLInputElement>("input, textarea");
+    const inputs = form.querySelectorAll<HTMLInputElement>("input, textarea, select");
     if (form.checkValidity()) use([...inputs].map((input) => input.value));
   };
   new Dialog(
@@ -118,7 +140,7 @@ function ask(
     "run-form",
   );
   // A sandboxed frame ignores the attribute `autofocus`.
-  const first = document.querySelector<HTMLInputElement>(".run-form input")!;
+  const first = document.querySelector<HTMLElement>(".run-form :is(input, select)")!;
   first.focus();
-  first.select();
+  if (first instanceof HTMLInputElement) first.select();
 }

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { isChoice } from "../../src/model/reasons";
 import { ballotsOf, slotAt, slotsOf } from "../../src/panels/ballots";
 import { eventsOfValue } from "../../src/panels/causes";
-import { logsOf } from "../../src/panels/log-grid";
 import { library, narrate, run, runText } from "./library";
 
 test("a later ballot proposes the value that its promises report", () => {
@@ -16,14 +15,8 @@ test("a later ballot proposes the value that its promises report", () => {
   assert.deepEqual(ballotsOf(trace, describe, 0, 0), []);
 });
 
-test("a slot that nobody has filled is a hole in the grid", () => {
+test("the ballot table offers every slot in which a value was accepted", () => {
   const { trace } = run("B-26");
-  const logs = logsOf(trace, trace.count);
-  const last = [...logs.values()].at(-1)!;
-  assert.deepEqual(
-    [...last.keys()].sort((a, b) => a - b),
-    [2, 3],
-  );
   assert.deepEqual(slotsOf(trace, trace.count), [1, 2, 3]);
 });
 

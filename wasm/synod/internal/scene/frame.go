@@ -83,6 +83,8 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 		t.writeRoleProgressJSON(w, s, n, role)
 	} else {
 		w.String("status", t.nodeRoleText(s, id, role))
+		w.writeStringIfNotEmpty("summary", t.logServerSummary(s, id, role))
+		t.writeLastVoteJSON(w, n)
 	}
 
 	if !t.Clients.Has(id) {
@@ -96,7 +98,7 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 		}
 	}
 
-	t.writeNodeLogJSON(w, s, n)
+	t.writeNodeLogJSON(w, s, id)
 	t.writeEvidenceJSON(w, s, n)
 	w.Close('}')
 }
@@ -165,6 +167,8 @@ func (t *Timeline) nodeRoleText(s *clusterState, id trace.Node, role string) str
 	switch n := &s.nodes[id]; {
 	case role == "learner":
 		return "not a member"
+	case t.isNonMember(s, id) && n.down:
+		return "down · not a member"
 	case t.isNonMember(s, id):
 		return role + " · not a member"
 	case role == "server":
@@ -177,6 +181,19 @@ func (t *Timeline) nodeRoleText(s *clusterState, id trace.Node, role string) str
 		return "reaches " + cmp.Or(t.joinNodeNames(^t.Clients&^n.cutLinks), "nobody")
 	}
 	return ""
+}
+
+// logServerSummary returns Play's status for a server of a replicated log, and "" for other nodes.
+func (t *Timeline) logServerSummary(s *clusterState, id trace.Node, role string) string {
+	switch {
+	case !t.logServers.Has(id):
+		return ""
+	case t.isNonMember(s, id):
+		return t.nodeRoleText(s, id, role)
+	case role == "server":
+		role = "follower"
+	}
+	return t.nodeStatusText(&s.nodes[id], role, s.now)
 }
 
 // nodeStatusText returns the line of text beside a node in Play.

@@ -15,6 +15,7 @@ import (
 type traceIndex struct {
 	ballotOwners         map[int64]check.Set // several only if a protocol shares ballot numbers
 	votersByVote         map[vote]check.Set
+	voteRecordsBySlot    map[int64][]int         // the Accept records; only for a simulated, recorded run
 	decisionsBySlot      map[int64][]chosenValue // by slot; several only if safety is violated
 	clientRequests       map[trace.Value]clientRequest
 	reconfigLabels       map[reconfigLogEntry]string
@@ -73,6 +74,9 @@ func (t *Timeline) addRecordToTraceIndex(s *clusterState, r *trace.Record) {
 		t.hasVotes = true
 		v := vote{proposalKey{slotOfRecord(r), r.Ballot}, r.Value}
 		t.votersByVote[v] = t.votersByVote[v].With(r.Node)
+		if !t.playsInRealTime && !t.realCluster {
+			t.voteRecordsBySlot[v.slot] = append(t.voteRecordsBySlot[v.slot], s.nextRecord)
+		}
 		// The checks mark the vote that completes a quorum, whatever the protocol's quorums are.
 		if string(t.trace.Names.Bytes(r.Note)) == "chosen" {
 			t.recordChosenValue(v.slot,

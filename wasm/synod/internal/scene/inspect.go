@@ -101,6 +101,12 @@ func (t *Timeline) installNodeStatusHook(w *sim.World) {
 	seenChanges := len(t.trace.Changes)
 	seenReconfigs := 0
 
+	for n := range trace.Node(len(t.trace.Nodes)) {
+		if _, ok := w.Process(n).(replicatedLogServer); ok {
+			t.logServers = t.logServers.With(n)
+		}
+	}
+
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
 		// The state changes when the disk does, which is before the replies that depend on it.
 		position := len(t.trace.Records)
@@ -138,7 +144,6 @@ func (t *Timeline) queryNodeStatus(n trace.Node, p sim.Process, d *sim.Disk) nod
 	now := emptyNodeStatus
 	now.hasUnsyncedWrites = d.Durable() < d.Last()
 	if server, ok := p.(replicatedLogServer); ok {
-		t.logServers = t.logServers.With(n)
 		now.promisedBallot, now.campaigning = server.Election()
 		holder, until, length := server.Lease()
 		now.leaseHolder = holder

@@ -15,7 +15,9 @@ type logEntry struct {
 	votes    check.Set   // on the proposer, the nodes that are known to have accepted the value
 	value    trace.Value // 0 if the cell is empty, or if it is chosen and the value is unknown
 	proposer trace.Node  // the node that started the ballot
+	position int         // the number of records after which the node first held the entry so
 	chosen   bool
+	executed bool
 	lost     lossKind // set if a damaged disk has lost the value
 }
 
@@ -130,6 +132,7 @@ func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
 		}
 	}
 	wasFetching := old.lost == lostChosenEntry
+	c.position = s.nextRecord
 	*old = c
 	if wasFetching && n.firstLost(lostChosenEntry) == 0 {
 		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionRepairedLog, entry: c}
@@ -173,11 +176,18 @@ func (t *Timeline) recoverLog(s *clusterState, n *nodeState) {
 	}
 }
 
-func (t *Timeline) writeNodeLogJSON(w *jsonWriter, s *clusterState, n *nodeState) {
+func (t *Timeline) writeNodeLogJSON(w *jsonWriter, s *clusterState, id trace.Node) {
+	n := &s.nodes[id]
 	w.Open("log", '[')
 	for slot := n.firstShownSlot(); slot < n.logEnd; slot++ {
 		if c := n.entryAt(slot); c.isShown() {
-			t.writeLogEntryJSON(w, s, t.entryWithChosenBallot(s, *c))
+			entry := t.entryWithChosenBallot(s, *c)
+			w.Open("", '{')
+			t.writeLogEntryFields(w, s, entry)
+			if !t.playsInRealTime {
+				t.writeEntryHistoryFields(w, s, id, entry)
+			}
+			w.Close('}')
 		}
 	}
 	// Without slots, the order in which a server executed the commands takes the place of a log.
@@ -215,6 +225,11 @@ func (t *Timeline) clientOfCommand(v trace.Value) trace.Node {
 
 func (t *Timeline) writeLogEntryJSON(w *jsonWriter, s *clusterState, c logEntry) {
 	w.Open("", '{')
+	t.writeLogEntryFields(w, s, c)
+	w.Close('}')
+}
+
+func (t *Timeline) writeLogEntryFields(w *jsonWriter, s *clusterState, c logEntry) {
 	w.Int("slot", c.slot)
 	w.String("label", t.entryLabel(c))
 	w.writeStringIfNotEmpty("kind", t.kindOfEntry(c))
@@ -228,13 +243,12 @@ func (t *Timeline) writeLogEntryJSON(w *jsonWriter, s *clusterState, c logEntry)
 	if first := t.slotRepeatedBy(s, c); first != 0 {
 		w.Int("repeats", first)
 	}
-	w.Close('}')
 }
 
 // slotRepeatedBy returns the first of the recent slots that has chosen the same request as c, or 0.
-// In Play, a client's retry can reach the log too. The servers execute only the first copy.
+// A client's retry can reach the log too. The servers execute only the first copy.
 func (t *Timeline) slotRepeatedBy(s *clusterState, c logEntry) int64 {
-	if !t.playsInRealTime || t.paxosReplicas == 0 || t.clientOfCommand(c.value) == trace.NoNode {
+	if t.paxosReplicas == 0 || t.clientOfCommand(c.value) == trace.NoNode {
 		return 0
 	}
 	for slot := max(c.slot-shownLogSlots, 1); slot < c.slot; slot++ {

@@ -31,6 +31,14 @@ type quorum struct {
 	Voters        []int
 }
 
+type cell struct {
+	Label, Kind, Ballot         string
+	Owner                       *int
+	Chosen, Contested, Executed bool
+	Repeats                     int
+	Replaced                    *cell
+}
+
 type frame struct {
 	Quorums          []quorum
 	Sentence, Detail string
@@ -45,11 +53,9 @@ type frame struct {
 		Stored         map[string]string
 		Lease          struct{ Left int }
 		Clock          struct{ Now int }
-		Log            []struct {
-			Label, Kind string
-			Owner       *int
-			Chosen      bool
-		}
+		Summary        string
+		Accepted       struct{ Owner *int }
+		Log            []cell
 	}
 	Messages []struct {
 		ID, From, To, Position int

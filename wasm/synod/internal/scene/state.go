@@ -80,6 +80,7 @@ type nodeState struct {
 	diskDamaged bool  // records on its disk may fail their checksums
 	hiddenSlot  int64 // a slot whose vote it lost to damage without saying so, or 0
 
+	lastVoteRecord   int // its last Accept record, or none
 	recentEntries    [shownLogSlots]logEntry
 	logEnd           int64 // the highest slot in recentEntries, plus 1
 	executedSlots    int64 // it has all entries up to this slot
@@ -106,6 +107,7 @@ func newClusterState(nodes int, members check.Set) clusterState {
 			ballot:            trace.NoNumber,
 			ballotOwner:       trace.NoNode,
 			sentVotesBallot:   trace.NoNumber,
+			lastVoteRecord:    none,
 			lastRequestRecord: none,
 			lastReplyRecord:   none,
 		}
@@ -159,6 +161,7 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 		n.adoptBallot(r.Ballot, t.ballotOwnerOfRecord(r), r.At)
 	case trace.Accept:
 		n.diskBlank = false
+		n.lastVoteRecord = i
 		t.applyAccept(s, r)
 	case trace.Chosen:
 		if slotOfRecord(r) >= s.chosenSlotEnd {
@@ -171,6 +174,9 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 	case trace.Execute:
 		n.executedCommands = r.State
 		t.storeEntry(s, n, logEntryFromRecord(r))
+		if c := n.entryAt(slotOfRecord(r)); c != nil {
+			c.executed = true
+		}
 		// A replica executes slots in order, so all earlier slots are chosen. The trace omits those
 		// that arrived as no-ops in a snapshot, and those that a busy node left out.
 		if t.realCluster || t.paxosReplicas.Has(r.Node) {

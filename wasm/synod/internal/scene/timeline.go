@@ -57,6 +57,7 @@ func newTimeline(log *trace.Log, c Config) *Timeline {
 	t.traceIndex = traceIndex{
 		ballotOwners:         map[int64]check.Set{},
 		votersByVote:         map[vote]check.Set{},
+		voteRecordsBySlot:    map[int64][]int{},
 		decisionsBySlot:      map[int64][]chosenValue{},
 		clientRequests:       map[trace.Value]clientRequest{},
 		reconfigLabels:       map[reconfigLogEntry]string{},
