@@ -156,6 +156,19 @@ scenario("an error in blockConcurrencyWhile fails the call", SCRIPTED, async (_,
   assert.deepEqual(await client(p).keys(), []);
 });
 
+scenario("deleteAll keeps the alarm at an early compatibility date", SCRIPTED, async (_, p) => {
+  const alarmAfterDeletion: Script = async ({ storage }) => {
+    await storage.setAlarm(4e12);
+    await storage.deleteAll();
+    return storage.getAlarm();
+  };
+  const compatibilityFlags = { delete_all_deletes_alarm: false };
+  Reflect.set(globalThis, "Cloudflare", { compatibilityFlags });
+  assert.equal(await run(p, alarmAfterDeletion), 4e12);
+  Reflect.deleteProperty(globalThis, "Cloudflare");
+  assert.equal(await run(p, alarmAfterDeletion), null);
+});
+
 class Loading extends Store {
   private loaded = "nothing";
 
