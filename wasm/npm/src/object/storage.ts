@@ -50,7 +50,8 @@ function createOperations(draft: Draft, kv: Kv, hasAlarm: boolean, check: () => 
     },
     async put(key: unknown, value?: unknown, options?: unknown): Promise<void> {
       const isMany = Object(key) === key && !Array.isArray(key);
-      begin(isMany ? value : options);
+      begin(options);
+      if (isMany) checkOptions(value);
       if (!isMany && value === undefined)
         throw new TypeError("put() called with undefined value.");
       for (const entry of isMany ? Object.entries(key!) : [[key, value]])
