@@ -44,8 +44,10 @@ export class AsyncStatements extends Statements {
     if (random.chance(0.15)) return `await ${random.pick(WORK)};`;
     const keys = () => `[${this.several(4, () => this.key())}]`;
     const entry = () => `[${this.key()}]: ${this.storedValue()}`;
+    // `put` takes an object for its entries, and a function is no value that can be stored.
+    const singleKey = () => this.key().replace(/^{ toString.*/, "{}");
     const call = random.pick([
-      () => `put(${this.key()}, ${this.storedValue()}${random.pick(OPTIONS)})`,
+      () => `put(${singleKey()}, ${this.storedValue()}${random.pick(OPTIONS)})`,
       () => `put({ ${this.several(3, entry)} }${random.pick(OPTIONS)})`,
       () => `get(${this.key()}${random.pick(OPTIONS)})`,
       () => `get(${keys()})`,

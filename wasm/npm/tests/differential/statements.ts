@@ -60,7 +60,8 @@ export class Statements extends Expressions {
       () => note(`kv.delete(${this.key()})`),
       () => note(`kv.${random.pick(["get()", "delete()", 'put("a")', "put()"])}`),
       () => note(`kv.put(${this.key()}, argument)`),
-      () => note("[this.ctx.id.name, String(this.ctx.id), this.label, this.first()]"),
+      () => note('[this.ctx.id.name.replace(" unwrapped", ""), String(this.ctx.id).length]'),
+      () => note("[this.label, this.first()]"),
       () => note(`kv.list(${this.listOptions()}).map(([key]) => key).take(2).toArray()`),
       () => `const [key, value] = [${this.key()}, ${this.storedValue()}];
         kv.put(key, value); mutate(value); mutate(kv.get(key)); ${note("kv.get(key)")}`,

@@ -81,6 +81,11 @@ async function isAlarmQuiet(plain: Remote): Promise<boolean> {
   return !(await plain.awaitsRetry!());
 }
 
+/** The plain object cannot have the group's name, because the group would refuse to hide its data. */
+function twinOf(name: string): string {
+  return `${name} unwrapped`;
+}
+
 function register(objects: Namespace, name: string, Class: Class): void {
   class Plain extends Class {
     #awaitsRetry = false;
@@ -100,19 +105,19 @@ function register(objects: Namespace, name: string, Class: Class): void {
     }
   }
   const Wrapped = replicate(Class);
-  classes.set(String(objects.idFromName(name)), Plain);
-  for (const node of [0, 1, 2])
-    classes.set(String(objects.idFromName(`${name}/${node}`)), Wrapped);
+  classes.set(String(objects.idFromName(twinOf(name))), Plain);
+  for (const suffix of ["", "/0", "/1", "/2"])
+    classes.set(String(objects.idFromName(name + suffix)), Wrapped);
 }
 
 async function compare(objects: Namespace, name: string, program: Program, report: Report) {
   // SQLite ends all open iterators if it rolls back in the call that has created a table.
-  await objects.getByName(name).createTables!();
-  await objects.getByName(name).evict!().catch(() => undefined);
+  await objects.getByName(twinOf(name)).createTables!();
+  await objects.getByName(twinOf(name)).evict!().catch(() => undefined);
 
   const Class = program.create();
   register(objects, name, Class);
-  const plain = objects.getByName(name);
+  const plain = objects.getByName(twinOf(name));
   const wrapped = stub<Remote>(objects, name, { timeoutMs: 30_000 });
 
   for (const [i, { method, args, refusable }] of program.calls.entries()) {
@@ -186,7 +191,7 @@ export function createWorker(Base: Class, Sender: Class, programs: Record<string
     if (path === "delivered") return delivered;
     if (path === "send") {
       register(objects, "sender", Sender);
-      return objects.getByName("sender").send!();
+      return objects.getByName(twinOf("sender")).send!();
     }
     const report: Report = { compared: 0, refused: 0, rings: 0 };
     await compare(objects, path, programs[path]!, report).catch((error) => {
