@@ -83,7 +83,7 @@ func TestRecipientIsNeverCreditedWithASharedResult(t *testing.T) {
 		t.Helper()
 		p.wait(failedEndingJS)
 		require.Equal(t, "A read returned stale data.", p.text(".ending .says"))
-		require.NotEmpty(t, p.text(".story"))
+		p.wait(element(".story"))
 	}
 	requireShared()
 
@@ -100,6 +100,7 @@ func TestRecipientIsNeverCreditedWithASharedResult(t *testing.T) {
 }
 
 func TestLinkWithoutAResultTellsItsRecipientWhatTheSenderDid(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	sender := pausedPlay(t, desktop)
 	sender.tap(serverShape("S3"))

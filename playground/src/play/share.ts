@@ -67,11 +67,11 @@ function pageSaver(play: Controller): () => Promise<void> {
   const { sentence, detail = "" } = currentCaption(play);
   const safeguard = play.missing ? `Safeguard off: ${play.step.effect}` : "";
   const { at } = play.run;
-  // A core that has failed has no account, but its run can still be saved.
-  const account = play.run.actionsInWords().catch(() => []);
   return async () => {
     play.notify("Preparing the file…");
-    const actions = (await account).filter((line) => line.at <= at).map((line) => line.text);
+    // A core that has failed has no account, but its run can still be saved.
+    const account = await play.run.actionsInWords().catch(() => []);
+    const actions = account.filter((line) => line.at <= at).map((line) => line.text);
     const story = actions.length ? [INTRODUCTION, ...actions].join(" ") : "";
     const explanation = [PROBLEM, safeguard, story, `At this moment: ${sentence}`, detail];
     const { clusterStill, saveWebPage } = await import("../export/exports");
