@@ -45,6 +45,29 @@ var findingSentences = [numFindingKinds]string{
 // unorderedRepliesToOneClient replaces the sentence that would name the same client twice.
 const unorderedRepliesToOneClient = "two replies to {node2} fit no single order of the commands"
 
+// Headline names the harm of f in a whole sentence, for a reader who does not know the properties.
+func (f *Finding) Headline() string {
+	switch f.Kind {
+	case TwoValuesChosen:
+		return "Two values were chosen" + numberText(" for slot ", f.Slot) + "."
+	case DifferentDecisions, DifferentViews, DifferentCommands:
+		return "The servers disagree."
+	case ConflictingReplies, ReplyRetracted, ReplyNotExecuted:
+		return LostWritesHeadline(1)
+	case UnorderedReplies, StaleState, TookEffectTwice, StaleValue, ReversedRead, UnexecutedWrite:
+		return "A read returned stale data."
+	}
+	return "A rule of Paxos has been broken."
+}
+
+// LostWritesHeadline is the headline for a number of confirmed writes that are lost.
+func LostWritesHeadline(count int) string {
+	if count == 1 {
+		return "A confirmed write is lost."
+	}
+	return strconv.Itoa(count) + " confirmed writes are lost."
+}
+
 // Describe explains f in one sentence, without a capital letter or a period. log is the trace of
 // the run. If shorten is not nil, it returns the text to show for each value or command.
 func (f *Finding) Describe(log *trace.Log, shorten func(string) string) string {

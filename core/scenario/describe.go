@@ -181,6 +181,7 @@ func (r *Run) writeMessageKindsJSON(w *trace.JSONWriter) {
 	for _, k := range r.Protocol.Kinds {
 		w.Open("", '{')
 		w.String("name", k.Name)
+		w.Bool("heartbeat", k.Beat)
 		writeTermPerVocabularyJSON(w, "words", k.Words)
 		w.Strings("fields", k.Fields)
 		w.Open("shown", '{')
@@ -193,6 +194,7 @@ func (r *Run) writeMessageKindsJSON(w *trace.JSONWriter) {
 	for _, name := range r.Log.Kinds[len(r.Protocol.Kinds):] { // the failure detector's messages
 		w.Open("", '{')
 		w.String("name", name)
+		w.Bool("heartbeat", true)
 		w.Strings("fields", nil)
 		w.Close('}')
 	}

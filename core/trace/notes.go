@@ -26,6 +26,8 @@ const (
 	Corrupts = "corrupts" // message Message is damaged; it will fail its checksum
 	Hopeless = "hopeless" // no future event can unblock a waiting node
 	NotQuiet = "not quiet"
+
+	Abridged = "abridged: the file has more" // the last record of an excerpt; it has no Node
 )
 
 // The texts that label a Crash or a Restart record as inferred rather than observed. An observer of

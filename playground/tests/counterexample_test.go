@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 var backToYourRun = namedButton("Back to your run")
@@ -29,7 +30,7 @@ func TestSkippingPhase1IsShownAtOnceAndTheVisitorsRunIsKept(t *testing.T) {
 		p.tap(lowLaptop, askButton)
 		p.awaitShownAnswer(unsafeAnswer)
 		require.Contains(t, p.text(".decision"), "Two values are chosen")
-		require.Contains(t, p.text(".ending .cause"), "P2 skips phase 1")
+		require.Contains(t, p.text(".ending .cause"), wordsOf(narrator.SkipsPhase1, "P2"))
 		require.True(t, eval[bool](p, `document.activeElement.matches(".shown-answer")`))
 
 		p.do(goBack)
@@ -60,7 +61,7 @@ func TestWorkbenchReturnsFromACounterexampleToTheScenarioAndNotToItsSearch(t *te
 	p := open(t, desktop, linkOf(t, []byte(text))+"&view=text")
 	p.click(".asks", "Can this go wrong?")
 	p.awaitShownAnswer(unsafeAnswer)
-	require.Contains(t, p.text(".happening"), "Two values were chosen")
+	require.Contains(t, p.text(".happening"), twoValuesChosen)
 	require.Empty(t, p.accessibilityViolations())
 	p.clickOn(backToYourRun)
 	p.wait(listingJS + " === `" + text + "`")
@@ -108,7 +109,7 @@ func TestSecondSearchFromAChangedCounterexampleLosesNeitherRun(t *testing.T) {
 	p.change(desktop, backToYourRun)
 	require.Contains(t, p.text(".key-moments"), "A1 crashes")
 	p.change(desktop, backToYourRun)
-	require.Regexp(t, `^What happens\s*P2 proposes milk.$`, p.text(".key-moments"))
+	require.Regexp(t, `^What happens\s*`+wordsOf(narrator.Proposes, "P2", "milk")+`.$`, p.text(".key-moments"))
 }
 
 func TestAnswerThatReturnsAfterUndoLeavesTheFocusAlone(t *testing.T) {

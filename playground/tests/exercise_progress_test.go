@@ -35,7 +35,7 @@ func TestSolvedExerciseLooksSolvedWhereverItIsScrolled(t *testing.T) {
 			p.do(`for (const id of ["story", "stage"]) document.getElementById(id).scrollTop = ` + top)
 			p.wait(fullyVisible(".solved .tally"))
 		}
-		require.Contains(t, p.text(".ending.solved"), "Two values were chosen")
+		require.Contains(t, p.text(".ending.solved"), twoValuesChosen)
 		require.Empty(t, p.text(".alarm"))
 		require.Empty(t, p.accessibilityViolations())
 	}

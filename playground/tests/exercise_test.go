@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 // homework has opening steps, and asks to be opened among them.
@@ -68,7 +69,7 @@ func TestExerciseIsSolvedFromAFileAndTheCommandAcceptsTheSavedAnswer(t *testing.
 	p.wait(firstDeliveryJS)
 	require.Equal(t, []bool{false, false}, p.goals())
 	require.Regexp(t, "(?s)A1's last vote is for tea.*milk is chosen", p.text(".goals"))
-	require.NotRegexp(t, "No safety check|change the cluster|the title|the workbench", p.visibleText())
+	require.NotRegexp(t, wordsOf(narrator.Safe)+"|change the cluster|the title|the workbench", p.visibleText())
 	require.Empty(t, p.accessibilityViolations())
 
 	p.change(phone, namedButton("Only to A1: accept(1, tea)"))
@@ -218,12 +219,12 @@ func TestSharedRunNamesEveryExpectationThatItFails(t *testing.T) {
 		p.do(`location.hash = "` + linkOf(t, []byte(c[0])) + `"`)
 		p.awaitText(".unmet.alarm", c[1])
 		require.NotContains(t, p.text(".unmet"), "chosen tea")
-		require.NotContains(t, p.visibleText(), "No safety check fails")
+		require.NotContains(t, p.visibleText(), wordsOf(narrator.Safe))
 	}
 	require.Empty(t, p.accessibilityViolations())
 
 	p.do(`location.hash = "` + linkOf(t, []byte(passing+"case a\ncase b\n")) + `"`)
-	p.awaitText(".ending", "No safety check fails")
+	p.awaitText(".ending", wordsOf(narrator.Safe))
 	require.Empty(t, p.text(".unmet"))
 }
 
@@ -251,7 +252,7 @@ func TestOtherRunsAreNotCheckedIfTheScenarioHasASearch(t *testing.T) {
 		p.awaitText("h1", c[0])
 		p.awaitText(".unchecked", "synod run")
 		p.settle()
-		require.NotRegexp(t, "No safety check fails|Checking the expectations", p.visibleText())
+		require.NotRegexp(t, wordsOf(narrator.Safe)+"|Checking the expectations", p.visibleText())
 		require.Zero(t, eval[int](p, "checks.length"), c[0])
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 // These tests check that no reload, double click or link of the header discards a run.
@@ -44,7 +45,7 @@ func TestDoubleClickOnTheWayBackKeepsTheRun(t *testing.T) {
 	t.Parallel()
 	p := openCounterexample(t)
 	p.doubleClick(backToYourRun)
-	require.Contains(t, p.text(".key-moments"), "P2 proposes milk")
+	require.Contains(t, p.text(".key-moments"), wordsOf(narrator.Proposes, "P2", "milk"))
 	require.Contains(t, p.text(detailsOf("A3")), "accepted milk")
 
 	// A second, separate click would also reset the settings.
@@ -82,7 +83,7 @@ func TestBreakARuleKeepsAReceivedRun(t *testing.T) {
 	p := openShared(t, desktop, linkOf(t, []byte(text)))
 	p.change(desktop, headerEntry("Break a rule"))
 	p.change(desktop, ruleBox("adopts"))
-	require.Contains(t, p.text(".key-moments"), "P1 proposes soup")
+	require.Contains(t, p.text(".key-moments"), wordsOf(narrator.Proposes, "P1", "soup"))
 	require.Equal(t, "teaching model", p.text(".code-label"))
 }
 
@@ -96,7 +97,7 @@ func TestNewRunOffersAWayBackThatHasTheLastClick(t *testing.T) {
 		document.querySelector(".screens a[href='#new']").click()`)
 	p.wait("!" + textOf(".key-moments") + " && " + element("#toast button"))
 	p.click("#toast", "Back to the previous run")
-	p.awaitText(".key-moments", "P2 proposes milk")
+	p.awaitText(".key-moments", wordsOf(narrator.Proposes, "P2", "milk"))
 }
 
 func TestWorkbenchKeepsAMoveJustBeforeAReload(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 var (
@@ -40,22 +41,22 @@ func TestCounterexampleOfARuleIsFourClicksFromALinkAndCanBeContinued(t *testing.
 	small := openShared(t, shortPhone, eval[string](recipient, "location.hash"))
 	small.wait(fullyVisible(".ending:has(.cause)"))
 	for _, page := range []*tab{recipient, small} {
-		require.Equal(t, 1, strings.Count(page.visibleText(), "Two values were chosen"))
+		require.Equal(t, 1, strings.Count(page.visibleText(), twoValuesChosen))
 	}
-	require.Contains(t, recipient.text(".key-moments"), "keeps its own value")
+	require.Contains(t, recipient.text(".key-moments"), wordsOf(narrator.KeepsOwnValue, "P2"))
 	require.Contains(t, recipient.text(".deviations"), "does not adopt")
-	require.Contains(t, recipient.text(".cause"), "P2 would have proposed tea")
-	require.NotContains(t, recipient.text(".key-moments"), "Two values")
+	require.Contains(t, recipient.text(".cause"), wordsOf(narrator.WouldPropose, "P2", "tea"))
+	require.NotContains(t, recipient.text(".key-moments"), twoValuesChosen)
 	require.Empty(t, recipient.accessibilityViolations())
 
 	for _, page := range []*tab{recipient, p} {
 		page.change(desktop, element(".key-moments button"), namedButton("Continue from here"),
 			firstDeliveryJS, firstDeliveryJS, firstDeliveryJS)
-		require.Contains(t, page.text(".ending"), "So far: Only")
+		require.Contains(t, page.text(".ending"), "So far: "+onlyChosen("tea"))
 		require.NotRegexp(t, "goes wrong|two different", page.visibleText())
 	}
 	p.change(desktop, namedButton("Back to your run"), ruleBox("adopts"))
-	require.Contains(t, p.text(".key-moments"), "P1 proposes tea")
+	require.Contains(t, p.text(".key-moments"), wordsOf(narrator.Proposes, "P1", "tea"))
 	require.Equal(t, "production core", p.text(".code-label"))
 	require.Empty(t, p.text(".answer"), "the answer was about other settings")
 }
@@ -67,7 +68,7 @@ func TestListedChangesCombineSoThatOneBallotChoosesTwoValues(t *testing.T) {
 	p.change(desktop, namedButton("P1 proposes tea"), firstDeliveryJS, firstDeliveryJS,
 		namedButton("Only to A1: accept(1, tea)"), headerEntry("Break a rule"), moreChanges,
 		ruleBox("forgets its ballot"), ruleBox("same ballot again"))
-	require.Contains(t, p.text(".key-moments"), "P1 proposes tea", "the run is kept")
+	require.Contains(t, p.text(".key-moments"), wordsOf(narrator.Proposes, "P1", "tea"), "the run is kept")
 	require.NotRegexp(t, `=|n_h|mistake`, p.text(".rule-list"))
 	require.Empty(t, p.accessibilityViolations())
 
@@ -78,8 +79,8 @@ func TestListedChangesCombineSoThatOneBallotChoosesTwoValues(t *testing.T) {
 	p.change(desktop, namedButton("Only to A2: prepare(1)"), namedButton("Only to A3: prepare(1)"),
 		element(".delivery.next"), namedButton("Only to A2: accept(1, milk)"),
 		namedButton("Only to A3: accept(1, milk)"), namedButton("Only to A2: accept(1, tea)"))
-	require.Contains(t, p.text(".alarm"), "Two values were chosen")
-	require.Contains(t, p.text(".cause"), "not to use ballot 1 again")
+	require.Contains(t, p.text(".alarm"), twoValuesChosen)
+	require.Contains(t, p.text(".cause"), wordsOf(narrator.WouldRememberBallot))
 }
 
 func TestLinkShowsOptionsThatTheListDoesNotOffer(t *testing.T) {
@@ -126,7 +127,7 @@ func TestButtonsStayInPlaceWhileABroadcastIsDelivered(t *testing.T) {
 			p.touchQuickly(v,
 				fmt.Sprintf(form, "A1"), fmt.Sprintf(form, "A2"), fmt.Sprintf(form, "A4"))
 		}
-		require.Contains(t, p.text(".key-moments"), "a quorum (A1, A2 and A4)")
+		require.Contains(t, p.text(".key-moments"), "A1, A2 and A4")
 		require.NotContains(t, p.text(detailsOf("A3")), "promised")
 		require.Empty(t, p.accessibilityViolations())
 	}
@@ -296,7 +297,7 @@ func TestBroadcastIsDeliveredToTheNodesThatAreUp(t *testing.T) {
 	p := openShared(t, desktop, "#new")
 	p.change(desktop, namedButton("P1 proposes tea"), discJS("A1"), menuEntry("Crash"),
 		discJS("A2"), menuEntry("Crash"), firstDeliveryJS, firstDeliveryJS)
-	require.Contains(t, p.text(".ending"), "1 of the 2 promises")
+	require.Contains(t, p.text(".ending"), wordsOf(narrator.LacksPromises))
 	require.Empty(t, p.text(".delivery"))
 }
 
@@ -307,9 +308,10 @@ func TestEarlyRepliesCanBeTriedAndContinuedByHand(t *testing.T) {
 	p.preferReducedMotion()
 	p.change(desktop, namedButton("P1 proposes tea"), firstDeliveryJS, discJS("A1"),
 		menuEntry("Crash"), discJS("A1"), menuEntry("Restart"), settingsFold, moreChanges)
-	for _, memory := range []string{"has forgotten", "with", "has forgotten"} {
+	forgets, remembers := wordsOf(narrator.RestartsForgetting), wordsOf(narrator.RestartsRemembering)
+	for _, memory := range []string{forgets, remembers, forgets} {
 		p.change(desktop, ruleBox("replies before"))
-		p.awaitText(".key-moments", memory+" its promise")
+		p.awaitText(".key-moments", memory)
 	}
 
 	p.change(desktop, askButton)
@@ -318,7 +320,7 @@ func TestEarlyRepliesCanBeTriedAndContinuedByHand(t *testing.T) {
 	p.change(desktop, element(".key-moments button"), namedButton("Continue from here"),
 		namedButton("Sync P1's disk"), firstDeliveryJS, firstDeliveryJS, firstDeliveryJS,
 		namedButton("Sync A1's disk"))
-	require.Contains(t, p.text(".ending"), "Only tea is chosen")
+	require.Contains(t, p.text(".ending"), onlyChosen("tea"))
 	require.Equal(t, "true", eval[string](p, namedButton("Sync A1's disk")+".ariaDisabled"))
 }
 

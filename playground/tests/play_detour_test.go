@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/check"
 )
 
 // These tests leave the path that Play suggests, with another click, a reload or the Back button.
@@ -82,7 +83,7 @@ func TestRecipientIsNeverCreditedWithASharedResult(t *testing.T) {
 	requireShared := func() {
 		t.Helper()
 		p.wait(failedEndingJS)
-		require.Equal(t, "A read returned stale data.", p.text(".ending .says"))
+		require.Equal(t, headline(check.StaleValue, 0), p.text(".ending .says"))
 		p.wait(element(".story"))
 	}
 	requireShared()

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/check"
 )
 
 var smallLaptop = viewport{width: 1366, height: 768}
@@ -115,14 +116,14 @@ func TestFirstScreenOfPlayHasFewControlsAndWords(t *testing.T) {
 var stepResults = [][2]string{
 	{"Stop the leader", "It saw the connection close"},
 	{"Cut the leader off", "In step 1, where the leader crashed, it took"},
-	{"Make the logs disagree", "Two values were chosen for slot 1."},
+	{"Make the logs disagree", headline(check.TwoValuesChosen, 1)},
 	{"Stop a majority", "The write waited"},
-	{"Read a stale value", "A read returned stale data."},
+	{"Read a stale value", headline(check.StaleValue, 0)},
 	{"Damage a disk", "S3 got its log back from its peers."},
-	{"Lose a confirmed write", "Two values were chosen for slot 4."},
+	{"Lose a confirmed write", headline(check.TwoValuesChosen, 4)},
 	{"Drop a message", "The log grew without that message."},
 	{"Add a sixth server", "S6 has joined"},
-	{"Fool a leader's clock", "A read returned stale data."},
+	{"Fool a leader's clock", headline(check.StaleValue, 0)},
 }
 
 // playSteps follows the first steps from the first screen. It returns the time that the page's
@@ -270,7 +271,7 @@ func TestOldLinkThatWipesEveryDiskReportsTheLostWrites(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desktop, oldPlayLink(t, releasedChallenge+
 		"at 12000ms try crash S1..S5\nat 14000ms try restart S1..S5\nuntil 40000ms\n"))
-	p.awaitText(".ending .says", "2 confirmed writes are lost.")
+	p.awaitText(".ending .says", check.LostWritesHeadline(2))
 	require.Equal(t, "A confirmed write was lost", p.text(".guarantees .broken"))
 	require.NotContains(t, p.text(".ending"), noCopyLeft, "no disk was damaged")
 	p.replayWithSafeguard("restart S1..S5")

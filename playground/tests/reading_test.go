@@ -59,7 +59,7 @@ func TestSharedScenarioSaysWhatGoesWrongOnItsFirstScreen(t *testing.T) {
 		for _, part := range []string{"h1", ".about", "#picture", ".alarm", ".keys"} {
 			require.True(t, eval[bool](p, "!!"+fullyVisible(part)), "%s in %v", part, v)
 		}
-		require.Contains(t, p.text(".alarm"), "Two values were chosen: v1 in ballot 1, and then v0")
+		require.Contains(t, p.text(".alarm"), twoValuesChosen)
 		p.tap(v, namedButton("Watch it happen"))
 		p.wait(element(".at-outcome"))
 		p.awaitText(".decision", "Two values are chosen")
@@ -108,7 +108,7 @@ func TestSharedScenarioCanBeReadWhileTheCoreLoads(t *testing.T) {
 	p.awaitText(".about", "Acceptor a3 has seen no prepare")
 	require.Contains(t, eval[string](p, "document.body.innerText"), "Loading")
 	server.release()
-	p.awaitText(".alarm", "Two values were chosen")
+	p.awaitText(".alarm", twoValuesChosen)
 	require.NotContains(t, eval[string](p, "document.body.innerText"), "Loading")
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
@@ -69,7 +70,7 @@ func preventAndSend(t *testing.T, v viewport, action, change string) {
 	recipient := p.sendLink(v, control("Copy link"))
 	for _, page := range []*tab{p, recipient} {
 		page.awaitText(".changes", "accept(0, v0) from P0 to a3 "+change)
-		require.Contains(t, page.text(".ending"), "Only v1 is chosen")
+		require.Contains(t, page.text(".ending"), onlyChosen("v1"))
 		require.Contains(t, page.text(".origin"), "two values are chosen")
 		require.Contains(t, page.text(".deviations"), "Only a prepare raises")
 		require.Equal(t, "teaching model", page.text(".code-label"))
@@ -78,7 +79,7 @@ func preventAndSend(t *testing.T, v viewport, action, change string) {
 	}
 	require.Empty(t, recipient.accessibilityViolations())
 	recipient.change(v, namedButton("Back to the original"))
-	recipient.awaitText(".alarm", "Two values were chosen")
+	recipient.awaitText(".alarm", twoValuesChosen)
 
 	for _, back := range []string{"Undo", "Back to the original"} {
 		p.change(v, namedButton(back))
@@ -102,7 +103,7 @@ schedule by-hand
 `
 	p := openShared(t, desktop, linkOf(t, []byte(header)))
 	p.change(desktop, namedButton("Back to the original"))
-	p.awaitText(".alarm", "Two values were chosen")
+	p.awaitText(".alarm", twoValuesChosen)
 }
 
 func TestNewRunNeedsAtMostEightClicksForABallotAndItsLink(t *testing.T) {
@@ -111,10 +112,10 @@ func TestNewRunNeedsAtMostEightClicksForABallotAndItsLink(t *testing.T) {
 	p := open(t, shortPhone, "")
 	p.change(shortPhone, `document.querySelector('.screens [href="#new"]')`,
 		namedButton("P1 proposes tea"), firstDeliveryJS, firstDeliveryJS, firstDeliveryJS)
-	require.Contains(t, p.text(".happening"), "tea is chosen")
+	require.Contains(t, p.text(".happening"), wordsOf(narrator.ValueChosen, "", "tea"))
 	p.change(shortPhone, firstDeliveryJS)
 	recipient := p.sendLink(shortPhone, namedButton("Copy link"))
-	require.Contains(t, recipient.text(".ending"), "Only tea is chosen")
+	require.Contains(t, recipient.text(".ending"), onlyChosen("tea"))
 	require.Equal(t, "production core", recipient.text(".code-label"))
 	require.Empty(t, p.accessibilityViolations())
 }
@@ -140,8 +141,9 @@ func TestRecipientOfABuiltRunReadsWhyAValueWasAdopted(t *testing.T) {
 	require.True(t, eval[bool](recipient, readingJS))
 	require.Equal(t, "One <vote>", recipient.text("h1"))
 	require.Equal(t, "It is enough.", recipient.text(".about"))
-	require.Contains(t, recipient.text(".happening"), "P2 adopts soup instead of its own milk")
-	require.Contains(t, recipient.text(".ending"), "No value is chosen. At the end, P1 is down")
+	require.Contains(t, recipient.text(".happening"), wordsOf(narrator.AdoptsHighest, "P2", "soup", "milk"))
+	require.Contains(t, recipient.text(".ending"),
+		wordsOf(narrator.NothingChosen)+". "+wordsOf(narrator.StillDown, "P1"))
 }
 
 func TestRunCanBeChangedByKeyboard(t *testing.T) {
@@ -153,7 +155,7 @@ func TestRunCanBeChangedByKeyboard(t *testing.T) {
 		p.awaitText(".menu :focus", focused)
 		p.typeText(kb.Enter)
 	}
-	p.awaitText(".ending", "Only v1 is chosen")
+	p.awaitText(".ending", onlyChosen("v1"))
 
 	p = openShared(t, desktop, "#new")
 	p.do(namedButton("P1 proposes tea") + ".focus()")
@@ -161,7 +163,7 @@ func TestRunCanBeChangedByKeyboard(t *testing.T) {
 		p.typeText(kb.Enter)
 		p.awaitChange()
 	}
-	require.Contains(t, p.text(".ending"), "Only tea is chosen")
+	require.Contains(t, p.text(".ending"), onlyChosen("tea"))
 }
 
 func TestEmbedAndPictureOfAChangedRunOmitTheOriginalsText(t *testing.T) {
@@ -177,7 +179,7 @@ func TestEmbedAndPictureOfAChangedRunOmitTheOriginalsText(t *testing.T) {
 	stage.awaitText(".account", "Changed from B-14")
 	for _, shown := range []string{picture, stage.visibleText()} {
 		require.Contains(t, shown, "A variation of B-14")
-		require.Contains(t, shown, "Only v1 is chosen")
+		require.Contains(t, shown, onlyChosen("v1"))
 		require.NotContains(t, shown, "has seen no prepare")
 	}
 }
@@ -189,8 +191,8 @@ func TestChangedRunMarksItsCurrentMomentAndTheLineOfItsLostMessage(t *testing.T)
 	entry, _ := library.Find("B-14")
 	link := linkOf(t, []byte(strings.Replace(entry.Text, "try deliver", "lose", 1)))
 	p := openShared(t, desktop, link)
-	p.tap(desktop, namedButton("P1 proposes v1."))
-	p.awaitText(current, "P1 proposes")
+	p.tap(desktop, namedButton(wordsOf(narrator.Proposes, "P1", "v1")+"."))
+	p.awaitText(current, wordsOf(narrator.Proposes, "P1", "v1"))
 	p.tap(desktop, namedButton("accept(0, v0) from P0 to a3 is lost."))
 	p.awaitText(current, "is lost")
 	p.wait(`document.querySelector(".cluster-view .loss") &&
@@ -219,7 +221,7 @@ func TestDelayedMessageOfATimedRunStillArrives(t *testing.T) {
 	p.change(desktop, namedButton("List the messages"), menuEntry("P1 → A1: prepare(1)"),
 		menuEntry("Delay by 50 ms"))
 	p.wait(pillJS("delayed"))
-	require.Contains(t, p.text(".ending"), "Only tea is chosen")
+	require.Contains(t, p.text(".ending"), onlyChosen("tea"))
 }
 
 func TestImpossibleActionIsUndoneWithItsReason(t *testing.T) {

@@ -104,7 +104,7 @@ func findAndShareQuorums(t *testing.T, v viewport) {
 	}
 	p.do(recordPositionsJS)
 	p.tap(v, namedButton("Watch it go wrong"))
-	p.awaitText(".happening", "Two values were chosen")
+	p.awaitText(".happening", twoValuesChosen)
 	p.awaitText(".decision", "Two values are chosen")
 	p.settle()
 	require.Greater(t, eval[int](p, `window.positions.size`), 3, "the run plays from its start")
@@ -139,7 +139,7 @@ func TestFailingRunIsNotAnimatedWithReducedMotion(t *testing.T) {
 	p.awaitText(".board", unsafeAnswer)
 	p.do(recordPositionsJS)
 	p.clickOn(namedButton("Watch it go wrong"))
-	p.awaitText(".happening", "Two values were chosen")
+	p.awaitText(".happening", twoValuesChosen)
 	require.LessOrEqual(t, eval[int](p, `window.positions.size`), 2, "only the start and the end")
 }
 
@@ -198,7 +198,7 @@ func TestKnownMistakeLeadsToItsCounterexample(t *testing.T) {
 	require.Empty(t, p.accessibilityViolations())
 	p.tap(phone, namedButton("Watch it go wrong"))
 	p.wait(element(".at-outcome"))
-	p.awaitText(".ending", "Two values were chosen")
+	p.awaitText(".ending", twoValuesChosen)
 	require.Contains(t, p.text(".trail"), "L-04")
 }
 

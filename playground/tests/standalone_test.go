@@ -230,7 +230,7 @@ const sandboxTourJS = `if (parent !== window) (async () => {
 		await find("#play main:not(.loading) .server", "S1");
 		return parent.postMessage("done", "*");
 	}
-	await find(".ending", "Two values");
+	await find(".ending.alarm", "");
 	(await find("a", "New")).click();
 	(await find("button", "Add a title")).click();
 	(await find(".run-form input", "")).value = "Framed";

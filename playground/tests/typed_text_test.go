@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 // These tests check what becomes of the text that a visitor types into a form or the editor.
@@ -75,7 +76,7 @@ func TestLongValueFitsAndABlankOneIsRefused(t *testing.T) {
 			p.change(v, firstDeliveryJS)
 			require.Empty(t, eval[[]string](p, overflowingJS))
 		}
-		require.Contains(t, p.text(".ending"), "is chosen")
+		require.Contains(t, p.text(".ending"), wordsOf(narrator.OnlyChosen))
 	}
 }
 
@@ -89,7 +90,7 @@ func TestValueWithQuotesComesBackAsTyped(t *testing.T) {
 	p.typeText(kb.Enter)
 	p.awaitChange()
 	p.change(desktop, firstDeliveryJS, firstDeliveryJS, firstDeliveryJS)
-	require.Contains(t, p.text(".ending"), "is chosen")
+	require.Contains(t, p.text(".ending"), wordsOf(narrator.OnlyChosen))
 
 	p.reload()
 	p.change(desktop, discJS("P1"), menuEntry("Propose a value…"))

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 func TestAnswerIsAboutTheProposersOnScreen(t *testing.T) {
@@ -18,7 +19,7 @@ func TestAnswerIsAboutTheProposersOnScreen(t *testing.T) {
 	// A single proposer can still replace its own value in a second ballot.
 	p.tap(desktop, askButton)
 	p.awaitShownAnswer(unsafeAnswer)
-	require.Contains(t, p.text(".ending .cause"), "P1 skips phase 1")
+	require.Contains(t, p.text(".ending .cause"), wordsOf(narrator.SkipsPhase1, "P1"))
 	require.NotContains(t, p.visibleText(), "P2")
 
 	p.change(desktop, backToYourRun)

@@ -5,7 +5,7 @@ package main
 import "github.com/synodlab/synod/core/trace"
 
 // factsJSON describes the notes that stand for a fact, from the given event on. The result is a JSON
-// array with the text of each note, its sentence template, and whether the simulator injected it.
+// array with the text of each note, and its sentence template.
 //
 //go:wasmexport facts
 func factsJSON(from uint32) uint32 {
@@ -21,7 +21,6 @@ func factsJSON(from uint32) uint32 {
 			w.Open("", '{')
 			w.String("note", l.Names.Text(r.Note))
 			w.String("sentence", fact.Sentence())
-			w.Bool("injected", fact.Kind.IsInjected())
 			w.Close('}')
 		}
 	}

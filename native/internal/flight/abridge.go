@@ -13,8 +13,6 @@ const (
 	maxExcerptEvents = 8192
 	// closeToLine is how many events before and after a line of the account show its moment.
 	closeToLine = 8
-	// abridgedNote ends an excerpt. The page recognizes it, so it must not change.
-	abridgedNote = "abridged: the file has more"
 )
 
 // An Excerpt is the part of a trace that Abridge has selected.
@@ -36,7 +34,7 @@ func CountEvents(log *trace.Log) int {
 
 func isAbridgedNote(log *trace.Log, i int) bool {
 	x := &log.Records[i]
-	return x.Kind == trace.Note && x.Node == trace.NoNode && log.Names.Text(x.Note) == abridgedNote
+	return x.Kind == trace.Note && x.Node == trace.NoNode && log.Names.Text(x.Note) == trace.Abridged
 }
 
 // Abridge returns as much of a log as the callback fits accepts. It always keeps the whole account,
@@ -123,7 +121,7 @@ func (a *abridger) excerpt(size int) Excerpt {
 	// Say in the trace itself that events were left out, unless it says so already.
 	if records := a.log.Records; kept < len(records) && !endsAbridged {
 		e.Lines = fmt.Appendf(e.Lines, `{"event":%d,"at":%d,"kind":"note","note":%q}`+"\n",
-			len(records), records[len(records)-1].At, abridgedNote)
+			len(records), records[len(records)-1].At, trace.Abridged)
 	}
 	return e
 }

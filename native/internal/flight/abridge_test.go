@@ -102,7 +102,7 @@ func TestExcerptKeepsTheWholeAccountAtEverySize(t *testing.T) {
 
 		lines := string(e.Lines)
 		require.Equal(t, strings.Count(lines, `"crash"`), strings.Count(lines, `"restart"`), size)
-		require.Equal(t, 1, strings.Count(lines, abridgedNote))
+		require.Equal(t, 1, strings.Count(lines, trace.Abridged))
 	}
 }
 
@@ -126,7 +126,7 @@ func TestExcerptOfAnExcerptSaysOnceThatItIsAbridged(t *testing.T) {
 	excerpt := readTraceFile(Abridge(flappingTrace(3), atMost(50_000)).Lines)
 	for _, size := range []int{500, 20_000, 50_000} {
 		e := Abridge(excerpt, atMost(size))
-		require.Equal(t, 1, strings.Count(string(e.Lines), abridgedNote))
+		require.Equal(t, 1, strings.Count(string(e.Lines), trace.Abridged))
 		require.Equal(t, CountEvents(readTraceFile(e.Lines)), e.Events)
 	}
 }

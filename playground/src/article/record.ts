@@ -111,8 +111,9 @@ export class Recorder {
         return this.finish(s.errors[0]!.text);
       case "broken":
         return this.finish(s.problem);
-      case "searching":
-        return; // a lesson cannot search
+      case "account": // the article has its own text
+      case "searching": // a lesson cannot search
+        return;
     }
   }
 

@@ -70,7 +70,7 @@ export interface Describe {
   machine?: string;
   vocabularies: string[];
   /** The kinds of message, indexed by a record's type. Absent for a live cluster or trace file. */
-  kinds?: { name: string; words?: Words }[];
+  kinds?: { name: string; heartbeat: boolean; words?: Words }[];
   rows: { name: string; words?: Words; none?: Words; nodes: number[] }[];
   /**
    * For each author's notation, the protocol variables that the state table shows, in order. A
@@ -209,8 +209,6 @@ export interface Fact {
   note: string;
   /** The template of its sentence. */
   sentence: string;
-  /** Whether the simulator caused it, rather than the protocol. */
-  injected: boolean;
 }
 
 /** What happens in a run, why, and how it ends. Package core/narrator decides all of it. */
@@ -357,6 +355,7 @@ export type Stream =
       arrays: LayoutArrays;
       figures: number[];
     }
+  | { stream: "account"; run: number; account: Account }
   | { stream: "searching"; run: number; describe: Describe | undefined; searching: Searching }
   | { stream: "ended"; run: number; describe: Describe; verdict: Verdict }
   | { stream: "failed"; run: number; errors: Fault[] }

@@ -46,6 +46,7 @@ export enum Kind {
 
 /** The texts of notes that have a fixed meaning. */
 export enum Note {
+  NoOp = "no-op",
   /** client Node issues Value, or a user gives it to proposer Node */
   Proposes = "proposes",
   /** client Node sends Value again */
@@ -91,6 +92,8 @@ export enum Note {
   /** no future event can unblock a waiting node */
   Hopeless = "hopeless",
   NotQuiet = "not quiet",
+  /** the last record of an excerpt; it has no Node */
+  Abridged = "abridged: the file has more",
   Vanishes = "gives no answer any more",
   Returns = "answers again",
 }

@@ -4,6 +4,7 @@
 // replaying the run.
 
 import type {
+  Account,
   Answer,
   CoreRequest,
   Describe,
@@ -17,7 +18,7 @@ import type {
 } from "./abi";
 import { type Deed, MAX_INPUT, Progress } from "./core.gen";
 import { Broken, Instance } from "./instance";
-import { readLayout } from "./layout";
+import { ALL_WORDS, readLayout, words } from "./layout";
 import { liveOperations } from "./live";
 import { readVerdict } from "./verdict";
 
@@ -28,6 +29,9 @@ const REPORT_MS = 150;
  * An instance larger than this is replaced before the next run, because its memory never shrinks.
  */
 const HEAVY_BYTES = 256 << 20;
+/** A run with more events gets its account only at its end, and not with each layout. */
+const MAX_EVENTS_TOLD_EARLY = 5000;
+const NOTATION_FLAGS = words(ALL_WORDS);
 /** How many verdicts of searches are cached. */
 const MAX_CACHED_VERDICTS = 32;
 
@@ -195,6 +199,7 @@ export class Host {
       // especially at the start of a search.
       this.slice = 1;
       if (o.laidOut !== o.events) this.sendLayout(core, o);
+      this.sendAccount(core, o);
       o.search = { line: -1, began: now, reported: -Infinity, described: false };
     }
     if (now - o.search.reported < REPORT_MS) return false;
@@ -255,7 +260,15 @@ export class Host {
     const facts = core.json() as Fact[];
     const chunk = { from, replaces, records, changes, names, facts };
     post({ stream: "chunk", run: o.run, ...chunk }, moved);
-    if (o.events >= 2 * o.laidOut) this.sendLayout(core, o);
+    if (o.events < 2 * o.laidOut) return;
+    this.sendLayout(core, o);
+    // The page shows a run from its first layout on, and its account would flicker after each action.
+    if (!o.done && o.events <= MAX_EVENTS_TOLD_EARLY) this.sendAccount(core, o);
+  }
+
+  private sendAccount(core: Instance, o: OpenRun): void {
+    if (core.call("account", 0) !== 1) return; // a feed has no account
+    this.env.post({ stream: "account", run: o.run, account: core.json() as Account });
   }
 
   private sendLayout(core: Instance, o: OpenRun): void {
@@ -297,6 +310,7 @@ export class Host {
     if (!o.search) this.sendNew(core, o);
     this.sendRenamed(core, o);
     this.sendLayout(core, o);
+    this.sendAccount(core, o);
     this.env.post({ stream: "failed", run: o.run, errors });
   }
 
@@ -310,6 +324,7 @@ export class Host {
     const describe = describeRun(core);
     // An earlier layout may contain notes that have turned out not to apply.
     if (o.laidOut !== o.events || describe.withheld?.length) this.sendLayout(core, o);
+    this.sendAccount(core, o);
     if (verdict.explorations.length) this.remember(o, verdict);
     this.env.post({ stream: "ended", run: o.run, describe, verdict });
   }
@@ -375,8 +390,10 @@ export class Host {
     },
     layout: (core, shape: LayoutOptions) => {
       if (!this.open) return;
+      const changesNotation = (this.open.shape.flags ^ shape.flags) & NOTATION_FLAGS;
       this.open.shape = shape;
       this.sendLayout(core, this.open);
+      if (changesNotation) this.sendAccount(core, this.open);
     },
     picture(core, position: number, reports: string) {
       if (!core.call("picture", core.input(reports), position)) throw new Error("no run is open");

@@ -120,7 +120,7 @@ function forgotten(disk = "all"): string {
   return `In a restart, a node forgets ${what}.`;
 }
 
-export function quorumsOf({ code, nodes }: Describe): Sizes {
+function quorumsOf({ code, nodes }: Describe): Sizes {
   const voters = nodes.filter(
     ({ roles }) => roles.includes("acceptor") || roles.includes("server"),
   );

@@ -1,6 +1,5 @@
 // Explains in plain words how a run goes wrong, and why Paxos does under the form's settings.
 
-import { Kind } from "../engine/core.gen";
 import {
   edited,
   isHeading,
@@ -11,7 +10,6 @@ import {
   without,
 } from "../engine/statements";
 import type { Sizes } from "./settings";
-import type { Trace } from "./trace";
 
 /** The title of the run that "Watch it go wrong" opens. */
 export const FAILURE_TITLE = "How Paxos goes wrong with these settings";
@@ -89,15 +87,4 @@ export function describedFailure(counterexample: string, explanation: string): s
   const steps = without(counterexample, isHeading);
   const about = explanation && `about ${explanation}\n`;
   return `title ${FAILURE_TITLE}\n${about}${steps}`;
-}
-
-/** The properties that say best what went wrong. Others, such as a broken promise, lead to them. */
-const CONSEQUENCES = ["chosen-once", "agree"];
-
-/** Returns the event of the violation that a reader should see, or -1 if the run has none. */
-export function worstViolation(trace: Trace): number {
-  const all: number[] = [];
-  for (let i = 0; i < trace.count; i++) if (trace.kind(i) === Kind.Violation) all.push(i);
-  const worst = CONSEQUENCES.flatMap((name) => all.filter((i) => trace.note(i) === name));
-  return worst[0] ?? all[0] ?? -1;
 }

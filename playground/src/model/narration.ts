@@ -1,7 +1,8 @@
-// Describes events in words. The core supplies the names of messages and a sentence template for
-// each kind of event, and this file fills in the templates.
+// Describes single events in words. The core supplies the names of messages and a sentence template
+// for each kind of event, and this file fills in the templates. Which events matter, and why, is in
+// the core's account.
 
-import type { Describe } from "../engine/abi";
+import type { Account, Describe } from "../engine/abi";
 import {
   Kind,
   NO_NODE,
@@ -22,6 +23,8 @@ export class Narrator {
     /** The selected notation, which determines the names of messages and variables. */
     private words: string,
     private stateText: (history: number) => string,
+    /** The core's account, once it has arrived. A real cluster or a trace file has none. */
+    readonly account?: Account,
   ) {}
 
   /** Returns a node's name for use in a sentence. A numeric name such as 2 becomes "node 2". */
@@ -182,7 +185,7 @@ function template(trace: Trace, i: number): string {
 }
 
 /** Corrects the grammar around a node that is named You, as the learner's node in a lesson is. */
-export function secondPerson(sentence: string): string {
+function secondPerson(sentence: string): string {
   return sentence
     .replace(/^You (\w+?)(?:(?<=sh)e)?s\b/, "You $1")
     .replace(/^You .*/, (own) =>

@@ -1,7 +1,7 @@
 // The account that `synod trace` has stored in a trace. The page only lists it. The format is
 // defined in native/internal/flight/notes.go.
 
-import { Kind, NO_NODE } from "../engine/core.gen";
+import { Kind, NO_NODE, Note } from "../engine/core.gen";
 import type { Trace } from "./trace";
 
 export interface AccountLine {
@@ -14,7 +14,6 @@ export interface AccountLine {
 
 const MARKS = ["account-remark", "account-line", "account-incident"];
 const TIMED = /^(\S+) {2}(.*)/s;
-const ABRIDGED = "abridged: the file has more";
 /** The account gives its times in tenths of a second. */
 const CLOCK_STEP_US = 100_000;
 
@@ -79,7 +78,7 @@ export function withQuotes(text: string): string {
 
 export function isAbridged(trace: Trace): boolean {
   const last = trace.count - 1;
-  return last >= 0 && isRemark(trace, last) && trace.note(last) === ABRIDGED;
+  return last >= 0 && isRemark(trace, last) && trace.note(last) === Note.Abridged;
 }
 
 /** Counts the nodes that have events. Others may only be the receivers of messages. */

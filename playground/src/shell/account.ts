@@ -1,21 +1,18 @@
 // The account that a recipient gets of a run: what was changed, which rules differ from those of
-// Paxos, what happens, and how it ends. All of it is derived from the run itself.
+// Paxos, what happens, and how it ends. The core tells the run, and this file lays that out.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { guard } from "lit-html/directives/guard.js";
 import type { App } from "../app";
+import type { AccountLine, Outcome } from "../engine/abi";
 import { withKeyword } from "../engine/statements";
 import { broadcastAt } from "../model/broadcast";
 import { deviations, rulesTitle } from "../model/deviations";
 import { isFromSearch, VARIED_FAILURE_TITLE } from "../model/failure";
-import { lapseAt } from "../model/lapses";
-import { keyMoments, type Moment } from "../model/moments";
-import type { Narrator } from "../model/narration";
 import { isBlank } from "../model/navigation";
-import { expectedFailure, type Outcome, outcomeOf } from "../model/outcome";
+import { expectedFailure } from "../model/outcome";
 import { proseOf } from "../model/prose";
-import { isSingleValue, reasonInStep } from "../model/reasons";
-import { setbackAt } from "../model/setbacks";
+import { captionInStep, isIdle, isSingleValue, lastThatMattered } from "../model/reasons";
 import { withCodeSpans } from "../panels/placeholder";
 import { lessonOriginal } from "../state/lesson-variation";
 import { type Heading, trustedHeading } from "../state/origin";
@@ -38,8 +35,8 @@ export function oncePerRun(app: App, part: (app: App) => unknown): unknown {
 
 /** Returns the values from which the account is derived. */
 function inputsOf(app: App): unknown[] {
-  const { trace, verdict, layout } = app.run.state;
-  return [trace, verdict, layout, app.store.state.library];
+  const { trace, verdict, layout, account } = app.run.state;
+  return [trace, verdict, layout, account, app.store.state.library];
 }
 
 /** Removes from a heading whatever the library or a search wrote about a different run. */
@@ -55,18 +52,20 @@ export function correctHeading(app: App, written: Heading): Heading {
   return trustedHeading(written, app.store.state.library, text, control >= 0);
 }
 
-const mishapAt = (narrator: Narrator, i: number): string =>
-  lapseAt(narrator, i) || setbackAt(narrator, i);
-
 export function withReason(app: App, sentence: string, event: number): string {
-  const reason = reasonInStep(app.run.narrator!, event);
+  const narrator = app.run.narrator!;
+  const reason = captionInStep(narrator, event, true);
   const { reading, staged } = app.store.state;
-  const setback = (reading || staged) && reasonInStep(app.run.narrator!, event, mishapAt);
-  if (setback && !reason) return setback;
-  // On the page to read, one click sends a whole broadcast.
-  if (!reason) return (reading && broadcastAt(app.run.narrator!, event)) || sentence;
   // Only the Workbench has room for both, and its users examine single events.
-  return reading || staged ? reason : `${sentence} ${reason}`;
+  if (!reading && !staged) return reason ? `${sentence} ${reason}` : sentence;
+  return (
+    reason ||
+    captionInStep(narrator, event, false) ||
+    (isIdle(narrator, event) && lastThatMattered(narrator, event)) ||
+    // On the page to read, one click sends a whole broadcast.
+    (reading && broadcastAt(narrator, event)) ||
+    sentence
+  );
 }
 
 export function changes(app: App): Part {
@@ -111,10 +110,17 @@ function isWorthStating(app: App, { violated, text }: Outcome): boolean {
   return violated || (text !== "" && !isUntouched(app) && !isLessonsOwn(app));
 }
 
-/** Returns the outcome. It does not sound reassuring if the run fails its own expectations. */
-function outcomeToState(app: App): Outcome {
+/** Returns any outcome to show. It does not sound reassuring if the run fails its own expectations. */
+function outcomeToState(app: App): Outcome | undefined {
+  const { account, verdict, trace } = app.run.state;
+  if (!account || !verdict || isBlank(trace)) return undefined;
   const mayFail = failuresOf(app)?.length !== 0 && !areInherited(app);
-  return outcomeOf(app.run.narrator!, app.run.state.verdict!, !mayFail && !isExercise(app));
+  const outcome = mayFail || isExercise(app) ? account.outcome : reassuring(account.outcome);
+  return isWorthStating(app, outcome) ? outcome : undefined;
+}
+
+function reassuring(outcome: Outcome): Outcome {
+  return { ...outcome, text: `${outcome.text} ${outcome.reassurance}`.trim() };
 }
 
 /** A violation is no failure if it is the goal of an exercise. */
@@ -124,10 +130,8 @@ function endingTitle(app: App, { violated }: Outcome): string {
 }
 
 export function ending(app: App): Part {
-  const { trace, verdict } = app.run.state;
-  if (!verdict || isBlank(trace)) return nothing;
   const outcome = outcomeToState(app);
-  if (!isWorthStating(app, outcome)) return nothing;
+  if (!outcome) return nothing;
   const { violated, text, position } = outcome;
   const watch = (): void => {
     const isAtOutcome = app.run.state.position >= position;
@@ -147,7 +151,7 @@ export function ending(app: App): Part {
 
 /** States the moment at which a missing rule has let the run fail. */
 function cause(app: App): Part {
-  const moment = isUntouched(app) ? undefined : momentsOf(app).find((m) => m.remedy);
+  const moment = momentsOf(app).find((m) => m.remedy);
   if (!moment) return nothing;
   return html`<br><span class="cause"><b>${causeLabel(app)}:</b> ${causeText(moment)}</span>`;
 }
@@ -157,7 +161,7 @@ function causeLabel(app: App): string {
 }
 
 function causeText({ text, remedy }: Moment): string {
-  return `${text} With the rule in place, ${remedy!.replace(/^(You|Node) /, (w) => w.toLowerCase())}`;
+  return `${text} ${remedy}`;
 }
 
 /** With several changes, the run might fail even if one of them were undone. */
@@ -170,30 +174,44 @@ export function revealPicture(): void {
   document.querySelector("#picture")!.scrollIntoView({ block: "nearest" });
 }
 
-let latest: { inputs: unknown[]; limit: number; moments: Moment[] } | undefined;
+/** A line of the account, with the number of lines that were left out just before it. */
+type Moment = AccountLine & { omitted: number };
 
-/** Finds the key moments once for each run, although their list is rendered in every frame. */
-function momentsOf(app: App): Moment[] {
-  const inputs = inputsOf(app);
-  if (!latest?.inputs.every((input, i) => input === inputs[i]))
-    latest = { inputs, limit: MAX_MOMENTS, moments: keyMoments(app.run.narrator!, MAX_MOMENTS) };
-  return latest.moments;
+let latest: { lines: AccountLine[]; limit: number; moments: Moment[] } | undefined;
+
+function abridged(lines: AccountLine[], limit: number): typeof latest {
+  const moments: Moment[] = [];
+  let previous = -1;
+  for (const [n, line] of lines.entries()) {
+    if (line.rank >= limit) continue;
+    moments.push({ ...line, omitted: n - previous - 1 });
+    previous = n;
+  }
+  return { lines, limit, moments };
 }
 
-function gap(app: App, omitted = 0): Part {
+/** Returns the moments to list. A library scenario has an explanation instead. */
+function momentsOf(app: App): Moment[] {
+  const lines = app.run.state.account?.lines;
+  if (!lines || isUntouched(app)) return [];
+  // The list is rendered in every frame.
+  if (latest?.lines !== lines) latest = abridged(lines, MAX_MOMENTS);
+  return latest!.moments;
+}
+
+function gap(app: App, omitted: number): Part {
   if (!omitted) return nothing;
   const showMore = (): void => {
-    latest!.limit += MORE_MOMENTS;
-    latest!.moments = keyMoments(app.run.narrator!, latest!.limit);
+    latest = abridged(latest!.lines, latest!.limit + MORE_MOMENTS);
     app.store.changed();
   };
   return html`<li><button class="gap" @click=${showMore}>
     Show more (${omitted} left out)</button></li>`;
 }
 
-/** Lists the moments that matter. A library scenario has an explanation instead. */
+/** Lists the moments that matter, each as a link to its event. */
 export function moments(app: App): Part {
-  const all = isUntouched(app) ? [] : momentsOf(app);
+  const all = momentsOf(app);
   if (!all.length) return nothing;
   const current = all.filter(({ event }) => event < app.run.state.position).at(-1);
   const show = (event: number): void => {
@@ -239,25 +257,23 @@ export function aboutOriginal(app: App): Part {
 
 /** The same account in plain text, for an embedded run or an exported picture. */
 export function briefAccount(app: App): string {
-  const { describe, verdict, trace } = app.run.state;
+  const { describe, verdict, trace, account } = app.run.state;
   if (!describe?.code || app.lessons.here) return "";
   const parts = differences(app);
-  if (app.heading.original && verdict && trace.count)
-    parts.push(`How it ends: ${outcomeOf(app.run.narrator!, verdict).text}`);
+  if (app.heading.original && verdict && account && trace.count)
+    parts.push(`How it ends: ${reassuring(account.outcome).text}`);
   if (!areInherited(app)) parts.push(plainExpectations(app));
   return parts.filter(Boolean).join(" ");
 }
 
 /** The whole account in plain text, for a reader without scripts. */
 export function plainAccount(app: App): { paragraphs: string[]; steps: string[] } {
-  const { describe, verdict, trace } = app.run.state;
-  if (!describe?.code) return { paragraphs: [], steps: [] };
+  if (!app.run.state.describe?.code) return { paragraphs: [], steps: [] };
   const paragraphs = [plainExpectations(app), ...differences(app)];
-  const all = isUntouched(app) ? [] : momentsOf(app);
+  const all = momentsOf(app);
 
-  const outcome = verdict && trace.count > 0 && outcomeToState(app);
-  if (outcome && isWorthStating(app, outcome))
-    paragraphs.push(`${endingTitle(app, outcome)}: ${outcome.text}`);
+  const outcome = outcomeToState(app);
+  if (outcome) paragraphs.push(`${endingTitle(app, outcome)}: ${outcome.text}`);
   const cause = all.find((moment) => moment.remedy);
   if (cause) paragraphs.push(`${causeLabel(app)}: ${causeText(cause)}`);
 

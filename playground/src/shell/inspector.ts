@@ -6,7 +6,7 @@ import type { App } from "../app";
 import { Deed, KIND_NAMES, Kind, NO_NODE, Note } from "../engine/core.gen";
 import { type Narrator, number, time } from "../model/narration";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
-import { staysOut } from "../model/setbacks";
+import { staysOut } from "../model/reasons";
 import type { Trace } from "../model/trace";
 import { accountOf } from "../model/trace-account";
 import { eventsOfValue, focusSection, follow } from "../panels/causes";

@@ -9,7 +9,7 @@ import { type GameApp, nodeMoves } from "../learn/game";
 import { takesAnyCommand, unansweredCommands } from "../model/commands";
 import { MENU_ENTRIES } from "../model/menu-entries";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
-import { staysOut } from "../model/setbacks";
+import { staysOut } from "../model/reasons";
 import { isolationItems, linkItems } from "../panels/faults";
 import type { Menu } from "../state/store";
 import { menuView } from "../ui/menu";

@@ -10,7 +10,7 @@ import { addressOf } from "../engine/site";
 import { hasKeyword, statementOf, statementsOf } from "../engine/statements";
 import { isGame } from "../learn/game";
 import { hasAnswer, withAnswer } from "../model/answer";
-import { FAILURE_TITLE, worstViolation } from "../model/failure";
+import { FAILURE_TITLE } from "../model/failure";
 import type { Fading } from "../model/faint";
 import { isBlank } from "../model/navigation";
 import { withoutSteps } from "../model/script-edits";
@@ -113,10 +113,10 @@ export function readingPage(app: SettingsApp): TemplateResult {
 
 /** Whether an event is a violation in the step whose outcome the account begins with. */
 export function statesOutcome(app: SettingsApp, event: number): boolean {
-  const { trace, verdict } = app.run.state;
-  if (!app.store.state.reading || !verdict || isContinued(app)) return false;
+  const { trace, verdict, account } = app.run.state;
+  if (!app.store.state.reading || !verdict || !account || isContinued(app)) return false;
   if (event < 0 || trace.kind(event) !== Kind.Violation) return false;
-  return trace.cause(event) === trace.cause(worstViolation(trace));
+  return trace.cause(event) === trace.cause(account.outcome.failure);
 }
 
 /** After a recipient's first move, the buttons appear above the account. */

@@ -4,7 +4,6 @@
 import type { Exploration } from "../engine/abi";
 import type { Cores } from "../engine/cores";
 import type { View } from "../engine/link";
-import { worstViolation } from "../model/failure";
 import { type Settings, twoValuesScenario } from "../model/settings";
 import type { Player } from "./player";
 import { startSearch } from "./question";
@@ -128,7 +127,7 @@ export class Counterexamples {
     this.origins.set(run.originalText, origin);
     this.store.changed();
 
-    const failure = worstViolation(trace) + 1 || trace.count;
+    const failure = run.state.account?.outcome.position ?? trace.count;
     if (start === "failure") run.set({ position: failure });
     if (start === "play" && !moved) this.player.playTo(failure, PLAYED_SECONDS);
   }

@@ -92,6 +92,7 @@ export class ExternalRun {
         return this.show(new Layout(s.arrays, s.figures, s.shape, [], this.isRecorded));
       case "broken":
         return run.set({ broken: s.problem });
+      case "account":
       case "searching":
       case "ended":
       case "failed":

@@ -1,7 +1,7 @@
 // A Run holds what the page knows about one execution: its scenario, its events, their layout, and
 // the current position. Several runs can exist at once.
 
-import type { Describe, Fault, Parsed, Searching, Verdict } from "../engine/abi";
+import type { Account, Describe, Fault, Parsed, Searching, Verdict } from "../engine/abi";
 import type { Layout } from "../engine/layout";
 import { Narrator } from "../model/narration";
 import { Steps } from "../model/steps";
@@ -38,6 +38,8 @@ export interface RunState {
   trace: Trace;
   describe: Describe | undefined;
   verdict: Verdict | undefined;
+  /** What happens in the trace, and why. A long run has it only once all its events have come. */
+  account: Account | undefined;
   /** Whether another run has been requested and has not arrived yet. */
   pending: boolean;
   /** Whether the core is still simulating or searching the displayed run. */
@@ -81,6 +83,7 @@ const initial = (): RunState => ({
   trace: new Trace(),
   describe: undefined,
   verdict: undefined,
+  account: undefined,
   pending: false,
   running: false,
   searching: undefined,
@@ -124,6 +127,7 @@ export class Run {
     if ("trace" in patch) {
       this.texts.clear();
       this.state.focus = undefined;
+      this.state.account = patch.account;
     }
     this.changed();
   }
@@ -183,9 +187,9 @@ export class Run {
 
   /** The narrator of this run's events, or undefined while no run is open. */
   get narrator(): Narrator | undefined {
-    const { trace, describe, layout, words } = this.state;
+    const { trace, describe, layout, words, account } = this.state;
     if (!describe) return undefined;
-    return new Narrator(trace, describe, layout, words, (h) => this.stateText(h));
+    return new Narrator(trace, describe, layout, words, (h) => this.stateText(h), account);
   }
 
   private stateText(history: number): string {

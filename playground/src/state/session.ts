@@ -525,6 +525,8 @@ export class Session {
         const { describe } = this.incoming ?? run.state;
         return this.show(new Layout(s.arrays, s.figures, s.shape, describe?.nodes));
       }
+      case "account":
+        return run.set({ account: s.account });
       case "searching":
         run.set({ searching: s.searching });
         if (s.describe) run.set({ describe: s.describe });

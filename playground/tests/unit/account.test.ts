@@ -6,19 +6,16 @@ import { Deed, Kind } from "../../src/engine/core.gen";
 import { readVerdict } from "../../src/engine/verdict";
 import { broadcastAt } from "../../src/model/broadcast";
 import { deviations } from "../../src/model/deviations";
-import { keyMoments } from "../../src/model/moments";
-import type { Narrator } from "../../src/model/narration";
-import { expectedFailure, outcomeOf } from "../../src/model/outcome";
+import { expectedFailure } from "../../src/model/outcome";
 import { proseOf } from "../../src/model/prose";
-import { hasBallots, isSingleValue, reasonAt } from "../../src/model/reasons";
+import { captionInStep, isIdle, lastThatMattered, staysOut } from "../../src/model/reasons";
 import { joinDeliveries } from "../../src/model/script-edits";
-import { sizesOf, withoutDescription } from "../../src/model/settings";
+import { withoutDescription } from "../../src/model/settings";
 import type { Trace } from "../../src/model/trace";
 import { landingPosition } from "../../src/state/landing";
 import { originOf, trustedHeading } from "../../src/state/origin";
 import type { RunState } from "../../src/state/run";
 import { core, library, narrate, runText, seeded } from "./library";
-import { checkMoments } from "./moment-checks";
 
 function headingOf(text: string, isControl = false) {
   const written = { title: proseOf(text, "title"), about: proseOf(text, "about") };
@@ -63,180 +60,60 @@ function changeAtRandom(text: string, trace: Trace, random: (below: number) => n
   return core.out() ? record(text, core.out(), event) : text;
 }
 
-/** Asks the checker whether claims hold at the end of a scenario's first run. */
-function confirm(text: string, claims: string[]): void {
-  const lines = text.split("\n");
-  const secondCase = lines.flatMap((line, i) => (line.startsWith("case ") ? [i] : []))[1];
-  const first = lines
-    .slice(0, secondCase)
-    .join("\n")
-    .replace(/^control .*?(?=^case |(?!.))/gms, "");
-  const asked = `${first}\n${claims.map((claim) => `expect ${claim}\n`).join("")}`;
-  const answers = runText(asked).verdict.expectations.filter(
-    (e) => e.line > first.split("\n").length,
-  );
-  assert.deepEqual(
-    answers.map((e) => e.met),
-    claims.map(() => true),
-    asked,
-  );
-}
-
-/** Translates the sentences about a safe run into claims of the scenario language. */
-function claimsIn(sentences: string): string[] {
-  const chosen = /^Only (.*?) is chosen/.exec(sentences)?.[1];
-  const down = /At the end, (.*) (is|are) down/.exec(sentences)?.[1]?.split(/, | and /) ?? [];
-  return [
-    ...(chosen ? [`chosen ${chosen}`, "chosen-once"] : []),
-    ...(sentences.startsWith("No value") ? ["nothing chosen"] : []),
-    ...down.map((name) => `${name.replace("node ", "")} is down`),
-  ];
-}
-
-/** Checks the captions of a run against its quorums and its votes, and returns their number. */
-function checkReasons(narrator: Narrator, text: string): number {
-  const { trace, describe } = narrator;
-  const acceptors = describe.nodes.filter((n) => /acceptor|server/.test(n.roles.join())).length;
-  const votes = new Set<string>();
-  let count = 0;
-  for (let i = 0; i < trace.count; i++) {
-    if (trace.kind(i) === Kind.Accept)
-      votes.add(`${narrator.node(trace.node(i))} ${trace.value(i)}`);
-    const reason = reasonAt(narrator, i);
-    const quorum = /a quorum \((.*?)\)/.exec(reason)?.[1]?.split(/, | and /);
-    if (quorum)
-      assert.equal(quorum.length, sizesOf(describe.code!.options, acceptors).votes, text);
-    const [, value, reporter] =
-      /adopts (\S+?)(?: instead .*?)?, because (.*?) reported/.exec(reason) ?? [];
-    if (value && !text.includes("forge "))
-      assert.ok(votes.has(`${reporter} ${value}`), reason + text);
-    if (reason) count++;
-  }
-  return count;
-}
-
-test("the checker confirms what recipients read about randomly changed scenarios", (t) => {
+test("a randomly changed scenario gets a new heading, and the outcome of its own run", () => {
   const random = seeded();
-  const seen = { violated: 0, safe: 0, claims: 0, reasons: 0 };
+  const seen = { violated: 0, safe: 0 };
   for (const entry of library) {
-    let { text } = entry;
-    let { trace } = runText(text);
-    if (trace.count > 3000) continue;
-    const claimed: [string, string[]][] = [];
-    for (let changes = 0; changes < 3; changes++) {
-      text = changeAtRandom(text, trace, random);
-      if (text === entry.text) continue;
-      const { title, about } = headingOf(text);
-      assert.deepEqual([title, about], [`A variation of ${entry.id}`, ""]);
-      const narrator = narrate(text);
-      trace = narrator.trace;
-      const verdict = readVerdict(core);
-      const outcome = outcomeOf(narrator, verdict);
-      const broken = verdict.checks.filter((check) => check.status === "breaks");
-      assert.equal(outcome.text.includes("No safety check fails"), !broken.length, text);
-      const said = outcome.text.toLowerCase();
-      if (broken.length)
-        assert.ok(
-          broken.some((c) => said.startsWith(c.detail.toLowerCase())),
-          said + text,
-        );
-      const claims = outcome.violated ? [] : claimsIn(outcome.text);
-      if (claims.length) claimed.push([text, claims]);
-      seen[outcome.violated ? "violated" : "safe"]++;
-      seen.claims += claims.length;
-      if (isSingleValue(narrator.describe)) seen.reasons += checkReasons(narrator, text);
-      if (hasBallots(narrator.describe)) checkMoments(narrator, text);
-    }
-    // This comes last, because it opens other runs in the core.
-    for (const [variation, claims] of claimed) confirm(variation, claims);
+    const { trace } = runText(entry.text);
+    const text = trace.count > 3000 ? entry.text : changeAtRandom(entry.text, trace, random);
+    if (text === entry.text) continue;
+    const { title, about } = headingOf(text);
+    assert.deepEqual([title, about], [`A variation of ${entry.id}`, ""]);
+
+    const { outcome } = narrate(text).account!;
+    const isBroken = readVerdict(core).checks.some((check) => check.status === "breaks");
+    assert.deepEqual([outcome.violated, !outcome.reassurance], [isBroken, isBroken], text);
+    seen[isBroken ? "violated" : "safe"]++;
   }
-  t.diagnostic(JSON.stringify(seen));
-  assert.ok(Math.min(...Object.values(seen)) > 50, JSON.stringify(seen));
+  assert.ok(Math.min(seen.violated, seen.safe) > 20, JSON.stringify(seen));
 });
 
-/** Returns a run with many ballots and faults, of which some steps are skipped. */
-function buildAtRandom(protocol: string, random: (below: number) => number): string {
-  const steps = Array.from({ length: 70 }, () => {
-    const [p, a] = [`P${1 + random(3)}`, `A${1 + random(3)}`];
-    const usual = [
-      `${p} proposes v${p}`,
-      ...["prepare", "promise", "accept", "accepted"].map((kind) => `deliver all ${kind}`),
-      `deliver accept ${p} -> ${a}`,
-    ];
-    const faults = [`restart ${a}`, `restart ${a}`, `restart ${p}`, `wipe ${a}\nrestart ${a}`];
-    return `try ${random(10) ? usual[random(usual.length)] : faults[random(faults.length)]}\n`;
-  });
-  const setup = "proposers P1..P3\nacceptors A1..A3\nschedule by-hand";
-  return `protocol ${protocol}\n${setup}\n${steps.join("")}`;
-}
-
-test("the events confirm what recipients read about rejections, learners and restarts", () => {
-  const random = seeded();
-  const rules = ["disk=none", "disk=n_a,v_a", "wiped=votes", "believe=yes", "accept=equal"];
-  let all = "";
-  for (const protocol of ["paxos", ...rules.map((rule) => `textbook ${rule}`)])
-    for (let runs = 0; runs < 6; runs++) {
-      const text = buildAtRandom(protocol, random);
-      const said = checkMoments(narrate(text), text);
-      if (protocol === "paxos")
-        assert.doesNotMatch(said, /A\d restarts, and has forgotten|believes/);
-      if (protocol.endsWith("none")) assert.doesNotMatch(said, /from its disk/);
-      all += said;
-    }
-  for (const words of [
-    "rejects",
-    "learns",
-    "forgotten",
-    "from its disk",
-    "ignores",
-    "having forgotten",
-  ])
-    assert.ok(all.includes(words), words);
+test("the last event of a step has the reason of any event in that step", () => {
+  const narrator = narrate(twoBallots(""));
+  const { trace, account } = narrator;
+  const adoption = account!.captions.at(-1)!;
+  assert.ok(adoption.isReason && adoption.event < trace.count - 1);
+  assert.equal(captionInStep(narrator, adoption.event, true), adoption.text);
+  assert.equal(captionInStep(narrator, adoption.event + 1, true), "");
+  assert.equal(captionInStep(narrator, trace.count - 1, true), adoption.text);
+  assert.equal(captionInStep(narrator, trace.count - 1, false), "");
 });
 
-test("the outcome counts the commands that got a reply", () => {
-  const text =
-    "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nat 1s crash S1\nC1 sends m2\n";
-  assert.match(
-    outcomeOf(narrate(text), readVerdict(core)).text,
-    /replies to 1 of their 2 commands/,
-  );
+test("a heartbeat leaves the last event that mattered in the caption", () => {
+  const log =
+    "protocol multi-paxos\nservers S1..S3\nclients C1\nS1 leads\nC1 sends a\nrun 300ms\n";
+  const captionsOfIdleEnd = (text: string) => {
+    const narrator = narrate(text);
+    const last = Array.from({ length: 12 }, (_, k) => narrator.trace.count - 1 - k);
+    assert.ok(last.every((i) => isIdle(narrator, i)));
+    return { narrator, captions: [...new Set(last.map((i) => lastThatMattered(narrator, i)))] };
+  };
+
+  const { narrator, captions } = captionsOfIdleEnd(log);
+  const choice = narrator.account!.captions.at(-1)!;
+  assert.equal(narrator.trace.note(choice.event), "chosen");
+  assert.ok(!isIdle(narrator, choice.event));
+  assert.deepEqual(captions, [choice.text]);
+  assert.deepEqual(captionsOfIdleEnd(`${log}note "Done."\nrun 300ms\n`).captions, ["Done."]);
 });
 
-test("captions follow the quorums and the rules of the run", () => {
-  const story = (options: string) =>
-    keyMoments(narrate(twoBallots(options)), 9)
-      .map((m) => m.text)
-      .join(" ");
-  assert.match(
-    story(""),
-    /tea is chosen.*\(A1 and A2\).*adopts tea instead of its own milk, because A2/,
-  );
-  assert.match(story("quorum=1"), /tea is chosen.*\(A1\)/);
-  assert.doesNotMatch(story("quorum=1"), /adopts/);
-  assert.match(
-    story("quorum=1"),
-    /A3 had not voted when it promised. A1 and A2 accepted tea .* are not in this quorum/,
-  );
-  assert.doesNotMatch(story("quorum=3"), /chosen/);
-  assert.doesNotMatch(story("report=no"), /adopts|reported/);
-  assert.doesNotMatch(story("adopt=lowest"), /highest/);
-  assert.match(story("adopt=none"), /keeps its own value milk, although A2/);
-});
-
-test("the account of a duel names all who reject, the retry, and what is missing", () => {
-  const steps = "deliver accept P1 -> A1 A2 A3\nP1 proposes tea\n";
-  const narrator = narrate(twoBallots("").replace("deliver accept P1 -> A1 A2\n", "") + steps);
+test("a node stays out of all ballots from the loss of its disk on", () => {
+  const narrator = narrate(`${twoBallots("")}wipe A1\nrestart A1\n`);
+  const [a1, a2, end] = [2, 3, narrator.trace.count];
   assert.deepEqual(
-    keyMoments(narrator, 9)
-      .slice(2)
-      .map((m) => m.text),
-    [
-      "A1 rejects ballot 1 from P1, because it has promised ballot 2. A2 and A3 refuse it too.",
-      "P1 proposes tea in a new attempt, ballot 3.",
-    ],
+    [staysOut(narrator, a1, 1), staysOut(narrator, a1, end), staysOut(narrator, a2, end)],
+    [false, true, false],
   );
-  assert.match(outcomeOf(narrator, readVerdict(core)).text, /ballot 3 .* 0 of the 2 promises/);
 });
 
 test("a caption names all recipients of a broadcast, and all senders of its replies", () => {

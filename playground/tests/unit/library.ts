@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import type { Describe, Fact, Verdict } from "../../src/engine/abi";
+import type { Account, Describe, Fact, Verdict } from "../../src/engine/abi";
 import { Instance } from "../../src/engine/instance";
 import { useParser } from "../../src/engine/statements";
 import { Narrator } from "../../src/model/narration";
@@ -39,7 +39,8 @@ export function runText(
 
 export function narrate(text: string): Narrator {
   const { trace, describe } = runText(text);
-  return new Narrator(trace, describe, undefined, "", () => "");
+  core.call("account", 0);
+  return new Narrator(trace, describe, undefined, "", () => "", core.json() as Account);
 }
 
 /** Returns a source of repeatable random numbers below a limit. */

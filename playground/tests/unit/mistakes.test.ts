@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { OptionTable, Verdict } from "../../src/engine/abi";
 import { Kind } from "../../src/engine/core.gen";
-import { worstViolation } from "../../src/model/failure";
 import { caseOf, knownMistake } from "../../src/model/mistakes";
 import { type Options, readSettings, searchScenario } from "../../src/model/settings";
 import { core, library, runText } from "./library";
@@ -48,7 +47,7 @@ test("every option in the table is a correct variant, or leads to a run that goe
       const kinds = Array.from({ length: trace.count }, (_, i) => trace.kind(i));
       if (mistake.stalls) assert.ok(!kinds.includes(Kind.Chosen), option);
       // No property covers a false report of failure, so B-22 shows it by its expectations.
-      else assert.ok(worstViolation(trace) >= 0 || mistake.scenario === "B-22", option);
+      else assert.ok(kinds.includes(Kind.Violation) || mistake.scenario === "B-22", option);
     }
 });
 

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isChoice } from "../../src/model/reasons";
 import { ballotsOf, slotAt, slotsOf } from "../../src/panels/ballots";
 import { eventsOfValue } from "../../src/panels/causes";
-import { library, narrate, run, runText } from "./library";
+import { library, run, runText } from "./library";
 
 test("a later ballot proposes the value that its promises report", () => {
   const { trace, describe } = run("K-26");
@@ -70,13 +69,12 @@ deliver accept P2 -> ${acceptors.slice(0, votes).join(" ")}
 
 test("the ballot table marks exactly the values that the library's runs choose", () => {
   for (const { id, text } of library) {
-    const narrator = narrate(text);
-    const { trace, describe } = narrator;
+    const { trace, describe } = runText(text);
     // Long logs only repeat their first slots.
     for (const slot of slotsOf(trace, trace.count).slice(0, 20)) {
       const chosen = new Set<string>();
       for (let i = 0; i < trace.count; i++)
-        if (isChoice(narrator, i) && slotAt(trace, i) === slot) chosen.add(trace.value(i));
+        if (trace.note(i) === "chosen" && slotAt(trace, i) === slot) chosen.add(trace.value(i));
       const marked = ballotsOf(trace, describe, trace.count, slot).flatMap((b) => [...b.chosen]);
       assert.deepEqual(new Set(marked), chosen, `${id}, slot ${slot}`);
     }

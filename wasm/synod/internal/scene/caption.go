@@ -256,7 +256,7 @@ func (t *Timeline) describeElection(
 // describeBrokenRule describes a Violation record that has not broken a guarantee yet.
 func (t *Timeline) describeBrokenRule(r *trace.Record) (sentence, detail string) {
 	failed := t.judge.Result(t.trace.Names.Text(r.Note))
-	return "A rule of Paxos has been broken.", t.describeFinding(&failed.Finding)
+	return failed.Finding.Headline(), t.describeFinding(&failed.Finding)
 }
 
 // describeFinding returns a whole sentence about a violation, with the short forms of commands.

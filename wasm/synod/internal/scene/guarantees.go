@@ -2,7 +2,6 @@ package scene
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
@@ -67,9 +66,10 @@ func (t *Timeline) checkAgreement(s *clusterState) {
 	name := func(d chosenValue) string {
 		return t.entryName(logEntry{slot: slot, ballot: d.ballot, value: d.value})
 	}
+	conflict := check.Finding{Kind: check.TwoValuesChosen, Slot: slot}
 	t.fail(s, agreement, finding{
 		slot:   slot,
-		title:  "Two values were chosen for slot " + slotText(slot) + ".",
+		title:  conflict.Headline(),
 		detail: "First a majority chose " + name(first) + ", and then " + name(second) + ".",
 		facts:  t.factsOfRecords(first.recordIndex, second.recordIndex),
 	})
@@ -94,15 +94,12 @@ func (t *Timeline) checkDurability(s *clusterState) {
 	facts := t.factsOfRecords(t.confirmations[lost[0]])
 	f := finding{
 		slot:   lost[0],
-		title:  "A confirmed write is lost.",
+		title:  check.LostWritesHeadline(len(lost)),
 		detail: "No server has " + facts[0].headline + " any more.",
 	}
 	for _, slot := range lost {
 		write := t.trace.Records[t.confirmations[slot]].Value
 		f.isDestroyed = f.isDestroyed || t.isEveryCopyDamaged(s, write)
-	}
-	if len(lost) > 1 {
-		f.title = strconv.Itoa(len(lost)) + " confirmed writes are lost."
 	}
 	f.facts = append(facts, fact{
 		t.trace.Records[s.nextRecord-1].At,
@@ -150,15 +147,12 @@ func (t *Timeline) writesWithoutCopy(
 func (t *Timeline) adoptViolation(s *clusterState, r *trace.Record) {
 	name := t.trace.Names.Text(r.Note)
 	guarantee := agreement
-	title := "The servers disagree."
 	switch name {
 	case "agree", "chosen-once", "order":
 	case "reply-durable", "prefix":
 		guarantee = durability
-		title = "A confirmed write is lost."
 	case "linearizable":
 		guarantee = freshness
-		title = "A read returned stale data."
 	default:
 		return
 	}
@@ -169,7 +163,7 @@ func (t *Timeline) adoptViolation(s *clusterState, r *trace.Record) {
 
 	failed := t.judge.Result(name)
 	f := finding{
-		title:  title,
+		title:  failed.Finding.Headline(),
 		facts:  t.factsOfRecords(failed.Other, failed.Event),
 		detail: t.describeFinding(&failed.Finding),
 	}
