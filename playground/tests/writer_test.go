@@ -224,7 +224,7 @@ func TestLessonFileThatIsDroppedOnTheWorkbenchOpensInTheLessonEditor(t *testing.
 	t.Parallel()
 	p := open(t, desktop, "")
 	lesson := strings.Replace(lessonTemplate(t), "A message to one server", "From a file", 1)
-	p.dropFile("lesson.md", fmt.Sprintf("%q", lesson))
+	p.dropFile("lesson", fmt.Sprintf("%q", lesson))
 	p.awaitText(".writer-checks", "All checks pass")
 	p.awaitText("h1", "From a file")
 }
