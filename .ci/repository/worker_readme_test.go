@@ -23,15 +23,16 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	for _, program := range []string{"make", "npm", "curl"} {
 		testenv.Program(t, program)
 	}
-	section := pageSection(t, "README.md", "Embed")
+	_, section, _ := strings.Cut(pageSection(t, "README.md", "Examples"), "### Embed")
 	var blocks []string
 	for _, block := range codeBlockPattern.FindAllStringSubmatch(section, -1) {
 		if block[1] == "sh" {
 			blocks = append(blocks, block[2])
 		}
 	}
-	require.Len(t, blocks, 3)
-	serveExample, askTwice, serveCopy := blocks[0], blocks[1], blocks[2]
+	require.Len(t, blocks, 2)
+	serveExample, askTwice := blocks[0], blocks[1]
+	const serveCopy = "make worker-project DIR=../myservice\ncd ../myservice\nnpm start\n"
 	answer := regexp.MustCompile("Both answers are `(.*?)`").FindStringSubmatch(section)[1] + "\n"
 	term := terminal{t: t, dir: freshClone(t), port: testenv.FreePort(t)}
 
@@ -50,7 +51,7 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 	requireAdminRoutesRefuse(term, "", "Bearer ", "Bearer undefined", "Bearer null")
 
 	t.Log("The group goes on without its leader.")
-	requireOutageIsSurvived(term, section)
+	requireOutageIsSurvived(term)
 
 	t.Log("A second server must not share the storage.")
 	require.Contains(t, term.fail("PORT="+testenv.FreePort(t)+" "+serveExample), "already running")
@@ -108,11 +109,13 @@ func TestReadmeWorkerCommandsWorkAsWritten(t *testing.T) {
 
 const exampleSecret = "native/examples/locks/worker/.workerd/secret.txt"
 
-// requireOutageIsSurvived runs the README's commands that cut off the leader, and reads their trace.
-func requireOutageIsSurvived(term terminal, section string) {
+// requireOutageIsSurvived runs the guide's commands that cut off the leader, and reads their trace.
+func requireOutageIsSurvived(term terminal) {
 	t := term.t
-	lastConsoleBlock := codeBlockPattern.FindString(section[strings.LastIndex(section, "```console"):])
-	typed, printed := guideToScript(t, lastConsoleBlock)
+	_, step, _ := strings.Cut(goGuideIn(t, "wasm/docs/go.md"), "Cut off the leader\n")
+	step, _, _ = strings.Cut(step, "\n### ")
+	typed, printed := guideToScript(t, strings.ReplaceAll(step, "curl ", "curl -s "))
+	term.dir = filepath.Join(term.dir, "native/examples/locks/worker")
 	output := term.run(typed)
 	require.Regexp(t, outputPattern(printed), output)
 

@@ -36,20 +36,11 @@ func TestClusterTutorialAndStoreChapterWorkAsWritten(t *testing.T) {
 func TestReadmeExamplesWorkAsWritten(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	testenv.Program(t, "curl")
-	root, err := filepath.Abs("../..")
-	require.NoError(t, err)
 	shell := startReaderShell(t)
 	shell.follow(tutorialStep{command: fmt.Sprintf(`export SYNOD_ENDPOINT=%s
-		mkdir bin; ln -s "$(command -v synod)" %q/bin/locks bin/
-		make() { command make -C %[2]q "$@"; }`, startPlay(t).clients, root)})
-	// No node of the tutorial uses this port.
-	address := withFreeTutorialPorts(t, "localhost:4001")
-	text := strings.NewReplacer("127.0.0.1:8001", address,
-		"$ bin/locks", "$ bin/locks -http "+address).Replace(readDocument(t, root+"/README.md"))
-	// The tests in .ci/repository run the Worker's examples, which need `make worker`.
-	text, _, found := strings.Cut(text, "**In a Worker,**")
-	require.True(t, found)
+		mkdir bin; ln -s "$(command -v synod)" bin/`, startPlay(t).clients)})
+	text := readDocument(t, "../../README.md")
+	// The tests in .ci/repository run the Worker's example, which needs `make worker`.
 	// TestDocumentedScenarioCommandsSucceed runs the examples that show no output.
 	blocks := regexp.MustCompile("(?ms)^```console\n.*?^```$").FindAllString(text, -1)
 	require.NotEmpty(t, blocks)
