@@ -18,6 +18,8 @@
 //	log.go       a log: leaders, members, snapshots and duplicates
 //	slots.go     a log: why each entry is proposed, and when it is chosen
 //	ending.go    the state at the end
+//
+// Helpers with many callers are marked go:noinline, which shortens the playground's download.
 package narrator
 
 import (

@@ -44,10 +44,13 @@ func (t *valueTeller) markCause() {
 }
 
 func (t *valueTeller) findRemedy() *Fact {
-	choices := slices.Clone(t.choices)
-	sort.Slice(choices, func(a, b int) bool {
-		return t.records[choices[a]].Ballot < t.records[choices[b]].Ballot
-	})
+	var choices events // by ballot
+	for _, i := range t.choices {
+		at := sort.Search(len(choices), func(k int) bool {
+			return t.records[choices[k]].Ballot > t.records[i].Ballot
+		})
+		choices = slices.Insert(choices, at, i)
+	}
 	var accepts events
 	for i := range t.records {
 		if t.isMessage(i, trace.Send, "accept") {

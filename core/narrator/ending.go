@@ -30,6 +30,7 @@ func (n *narrator) tellEnding() {
 	}
 }
 
+//go:noinline
 func (n *narrator) end(f Fact) {
 	f.Event = none
 	n.Ending = append(n.Ending, f)
@@ -91,6 +92,21 @@ func (n *narrator) endWithLog() {
 	// An unsafe run may have no single log.
 	case len(n.choiceAt) > 0 && n.Failure == nil:
 		n.end(Fact{Kind: LogHolds, Entries: n.chosenEntries})
+		n.endWithUnchosen()
+	}
+}
+
+// endWithUnchosen names the commands that have had a slot, but are not in the log.
+func (n *narrator) endWithUnchosen() {
+	f := Fact{Kind: LogLacks}
+	for _, i := range n.requests {
+		value := n.records[i].Value
+		if c := n.commands[value]; c.isProposed && len(c.choices) == 0 && !n.isNoOp(Entry{Value: value}) {
+			f.Entries = append(f.Entries, Entry{Value: value})
+		}
+	}
+	if len(f.Entries) > 0 {
+		n.end(f)
 	}
 }
 

@@ -160,6 +160,7 @@ const (
 	LacksOnlyPromise
 	LacksOnlyVote
 	LogHolds
+	LogLacks
 	Decisions
 	Undecided
 	StillWaits

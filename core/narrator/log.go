@@ -18,6 +18,7 @@ type logTeller struct {
 	attemptAt     map[int]*attempt      // by the event that starts it, or that makes a leader
 	owners        map[int64]trace.Node  // by ballot
 	memberChanges map[slotBallot]trace.MemberChange
+	firstChangeOf map[int64]int64 // for a configuration, the lowest slot that chooses to replace it
 	proposals     map[proposalKey]*proposal
 	slots         map[int64]*slotHistory
 	votes         map[slotAt]events
@@ -48,6 +49,7 @@ func newLogTeller(n *narrator) *logTeller {
 		attemptAt:      map[int]*attempt{},
 		owners:         map[int64]trace.Node{},
 		memberChanges:  map[slotBallot]trace.MemberChange{},
+		firstChangeOf:  map[int64]int64{},
 		proposals:      map[proposalKey]*proposal{},
 		slots:          map[int64]*slotHistory{},
 		votes:          map[slotAt]events{},

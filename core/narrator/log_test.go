@@ -129,6 +129,10 @@ func (r *toldRun) checkEntry(f, first *Fact, e Entry, last int) {
 		r.require(f.Quorum&^r.voters(last, e.Slot, f.Ballot, e.Value) == 0, f, "the quorum has voted")
 	case Uncontested, Padding, RepeatedChange:
 		r.require(r.isChosenIn(e, last), f, "it is chosen")
+		if f.Kind == RepeatedChange {
+			r.require(e.Members != 0, f, "it changes the members")
+			break
+		}
 		choice := r.choices(last, e.Value)
 		choice = slices.DeleteFunc(choice, func(i int) bool { return r.records()[i].Slot != e.Slot })
 		r.require(!r.has(choice[0], trace.Accept, func(x *trace.Record) bool {
@@ -165,6 +169,8 @@ func (r *toldRun) checkEntry(f, first *Fact, e Entry, last int) {
 		}), f, "the reply arrives")
 	case LogHolds:
 		r.require(r.isChosenIn(e, end), f, "it is chosen")
+	case LogLacks:
+		r.require(len(r.choices(end, e.Value)) == 0, f, "it is never chosen")
 	case NoReply:
 		r.require(!r.has(end, trace.Reply, func(x *trace.Record) bool {
 			return x.Node == f.Node && x.Value == e.Value
@@ -189,10 +195,10 @@ func (r *toldRun) checkEvent(f, first *Fact, last int) {
 		r.checkPromised(f, last)
 	case StartsElection, FailsElection:
 		r.require(r.note(&x) == trace.Round && isHere(&x), f, "it starts the ballot")
-		r.require(f.Kind != FailsElection || !r.has(end, trace.Lead, isHere) ||
-			r.has(last, trace.Lead, isHere) || r.has(end, trace.Restart, func(*trace.Record) bool { return true }) &&
-			len(r.find(end, trace.Note, func(y *trace.Record) bool { return r.note(y) == trace.Round && isHere(y) })) > 1,
-			f, "it does not lead")
+		// A server without a disk may start the same ballot again.
+		starts := r.find(end, trace.Note, func(y *trace.Record) bool { return r.note(y) == trace.Round && isHere(y) })
+		leads := len(r.find(end, trace.Lead, isHere)) > len(r.find(last, trace.Lead, isHere))
+		r.require(f.Kind != FailsElection || !leads || len(starts) > 1, f, "it does not lead")
 		r.checkPromised(f, end)
 	case Rejects, RejectsToo:
 		for _, node := range members(f.Nodes) {
@@ -455,6 +461,19 @@ func TestAccountOfALogSaysWhichCommandsAreReplacedAndRecovered(t *testing.T) {
 	}, got)
 }
 
+func TestOnlyTheFirstCopyOfAChangeOfMembersIsInTheLog(t *testing.T) {
+	r := tell(t, "protocol multi-paxos window=4\nservers S1..S3\nspares S4\nS1 leads\nrun 50ms\n"+
+		"members S1 S2 S4\nrun 300ms\n")
+	require.Len(t, r.fact(RepeatedChange).Entries, 3)
+	require.Equal(t, r.nodes("S1 S2 S4"), r.fact(NewMembers).Nodes)
+
+	var changes []check.Set
+	for _, e := range bySlot(r.Ending[0].Entries) {
+		changes = append(changes, e.Members)
+	}
+	require.Equal(t, []check.Set{r.nodes("S1 S2 S4"), 0, 0, 0}, changes)
+}
+
 const calmLog = "protocol multi-paxos\nservers S1..S3\nclients C1\nS1 leads\nC1 sends m to S1 every 1ms\n"
 
 func TestUncontestedSlotsShareOneLine(t *testing.T) {
@@ -546,10 +565,10 @@ func TestLiveRunDoesNotGiveUpOnMessagesInFlight(t *testing.T) {
 func BenchmarkAccount(b *testing.B) {
 	for name, text := range map[string]string{
 		"log": "protocol multi-paxos\nservers S1..S3\nclients C1 C2\nnetwork loss 20%%\nretry 20ms next\n" +
-			"timeout 20ms\nuntil %ds\nC1 C2 sends m every 1ms\n",
+			"timeout 20ms\nuntil %ds\nC1 C2 sends m to S1 every 1ms\n",
 		"duel": "protocol textbook numbers=modular restart=timeout\nproposers P1 P2\nacceptors A1..A3\n" +
 			"timeout 30ms\nuntil %ds\nP1 proposes a\nafter 15ms P2 proposes b\n",
-		"primary": "protocol leader-accept\nservers S1 S2\nclients C1\nuntil %ds\nC1 sends m every 1ms\n",
+		"primary": "protocol leader-accept\nservers S1 S2\nclients C1\nuntil %ds\nC1 sends m to S1 every 1ms\n",
 	} {
 		for _, seconds := range []int{5, 50} {
 			b.Run(fmt.Sprintf("%s/%ds", name, seconds), func(b *testing.B) {

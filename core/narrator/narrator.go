@@ -44,6 +44,8 @@ type topic struct {
 }
 
 // isFirst reports whether it is called for the first time with these arguments.
+//
+//go:noinline
 func (n *narrator) isFirst(kind Kind, number int64, key trace.Value) bool {
 	t := topic{kind, number, key}
 	isTold := n.toldTopics[t]
@@ -111,6 +113,8 @@ func (n *narrator) isMessage(i int, kind trace.Kind, name string) bool {
 }
 
 // hasNote reports whether the Note field of event i is a keyword, or the name of a property.
+//
+//go:noinline
 func (n *narrator) hasNote(i int, keyword string) bool {
 	return string(n.log.Names.Bytes(n.records[i].Note)) == keyword
 }
@@ -135,6 +139,8 @@ func (n *narrator) quorums() (promises, votes, acceptors int) {
 }
 
 // fact returns a fact with the fields of event i.
+//
+//go:noinline
 func (n *narrator) fact(kind Kind, i int) Fact {
 	r := &n.records[i]
 	return Fact{
@@ -151,6 +157,8 @@ func (n *narrator) fact(kind Kind, i int) Fact {
 }
 
 // add appends a line about event i, unless there are no facts.
+//
+//go:noinline
 func (n *narrator) add(i int, facts ...Fact) {
 	if len(facts) > 0 {
 		n.Lines = append(n.Lines, Line{Event: i, At: n.records[i].At, Facts: facts})
@@ -158,6 +166,8 @@ func (n *narrator) add(i int, facts ...Fact) {
 }
 
 // addAction appends a line about an event that a line of the scenario may have asked for.
+//
+//go:noinline
 func (n *narrator) addAction(i int, facts ...Fact) {
 	n.add(i, facts...)
 	n.Lines[len(n.Lines)-1].ByHand = n.isByHand(n.records[i].Line)
@@ -219,11 +229,15 @@ func (f *Fact) resembles(g *Fact) bool {
 }
 
 // about returns a fact about some entries, without the other fields of event i.
+//
+//go:noinline
 func about(kind Kind, i int, node trace.Node, entries ...Entry) Fact {
 	return Fact{Kind: kind, Event: i, Node: node, Entries: entries}
 }
 
 // byNode returns a fact that several nodes can share, about the node of event i.
+//
+//go:noinline
 func (n *narrator) byNode(kind Kind, i int, entries ...Entry) Fact {
 	f := about(kind, i, trace.NoNode, entries...)
 	f.Nodes = check.SetOf(n.records[i].Node)
@@ -231,6 +245,8 @@ func (n *narrator) byNode(kind Kind, i int, entries ...Entry) Fact {
 }
 
 // caption explains event i, unless there are no facts.
+//
+//go:noinline
 func (n *narrator) caption(i int, isReason bool, facts ...Fact) {
 	if len(facts) > 0 {
 		n.Captions = append(n.Captions, Caption{Event: i, Facts: facts, IsReason: isReason})
@@ -241,6 +257,8 @@ func (n *narrator) caption(i int, isReason bool, facts ...Fact) {
 type events []int
 
 // before returns the events before event i.
+//
+//go:noinline
 func (e events) before(i int) events { return e[:sort.SearchInts(e, i)] }
 
 // after returns the events after event i.

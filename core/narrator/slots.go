@@ -1,6 +1,8 @@
 package narrator
 
 import (
+	"cmp"
+
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -33,6 +35,7 @@ type slotHistory struct {
 	learnedBy   check.Set
 }
 
+//go:noinline
 func (t *logTeller) slot(slot int64) *slotHistory {
 	s := t.slots[slot]
 	if s == nil {
@@ -85,13 +88,14 @@ func (t *logTeller) isProposal(i int) bool {
 	return (r.Kind == trace.Accept || t.isMessage(i, trace.Send, "accept")) && r.Value != 0 && r.Slot > 0
 }
 
+//go:noinline
 func (t *logTeller) entryOf(i int) Entry {
 	r := &t.records[i]
 	return Entry{r.Slot, r.Value, check.Set(t.memberChanges[slotBallot{r.Slot, r.Ballot}].Members)}
 }
 
-func (t *logTeller) isNoOp(e Entry) bool {
-	return e.Members == 0 && string(t.log.Names.Bytes(e.Value)) == trace.NoOp
+func (n *narrator) isNoOp(e Entry) bool {
+	return e.Members == 0 && string(n.log.Names.Bytes(e.Value)) == trace.NoOp
 }
 
 func keyOf(r *trace.Record) proposalKey {
@@ -123,6 +127,9 @@ func (t *logTeller) indexProposal(i int) {
 	if choice := t.choiceAt[i]; choice != nil {
 		s := t.slot(r.Slot)
 		s.choices = append(s.choices, i)
+		if change := t.memberChanges[slotBallot{r.Slot, r.Ballot}]; change.Members != 0 {
+			t.firstChangeOf[change.Base] = min(cmp.Or(t.firstChangeOf[change.Base], r.Slot), r.Slot)
+		}
 		// No-ops are no commands, so two of them are no duplicates.
 		if c := t.command(r.Value); !t.isNoOp(Entry{Value: r.Value}) {
 			c.choices = append(c.choices, choice)
@@ -254,7 +261,13 @@ func (t *logTeller) reasonFor(p *proposal, s *slotHistory) []Fact {
 
 // tellChoice tells the vote at event i, which gets a proposal chosen.
 func (t *logTeller) tellChoice(i int, p *proposal, s *slotHistory) {
-	t.chosenEntries = append(t.chosenEntries, p.entry)
+	isCopy := t.isSuperseded(p)
+	entry := p.entry
+	if isCopy {
+		entry.Members = 0
+	}
+	t.chosenEntries = append(t.chosenEntries, entry)
+
 	f := about(SlotChosen, i, trace.NoNode, p.entry)
 	f.Ballot = p.ballot
 	f.Quorum = t.choiceAt[i].Voters
@@ -272,11 +285,8 @@ func (t *logTeller) tellChoice(i int, p *proposal, s *slotHistory) {
 	t.caption(i, true, facts...)
 
 	isRoutine := len(facts) == 1 && len(s.voted) == 1 && !s.isContested
-	// A server keeps proposing the change that it was asked for, until one copy is chosen.
-	change := t.memberChanges[slotBallot{p.entry.Slot, p.ballot}]
-	isCopy := change.Members != 0 && !t.isFirst(RepeatedChange, change.Base, trace.Value(change.Members))
 	switch {
-	case isRoutine && isCopy:
+	case isCopy && len(facts) == 1 && f.Kind == SlotChosen:
 		t.extend(i, about(RepeatedChange, i, trace.NoNode, p.entry))
 	case isRoutine && c.hasClient:
 		t.extend(i, about(Uncontested, i, trace.NoNode, p.entry))
@@ -285,6 +295,13 @@ func (t *logTeller) tellChoice(i int, p *proposal, s *slotHistory) {
 	default:
 		t.extend(i, facts...)
 	}
+}
+
+// isSuperseded reports whether p is a change of members that acts as a no-op, because an earlier
+// slot has replaced the same configuration. A server repeats a change until one copy is chosen.
+func (t *logTeller) isSuperseded(p *proposal) bool {
+	change := t.memberChanges[slotBallot{p.entry.Slot, p.ballot}]
+	return change.Members != 0 && t.firstChangeOf[change.Base] < change.Slot
 }
 
 // losers names the commands that have had a vote in the slot that p wins at event i.

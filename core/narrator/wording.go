@@ -110,7 +110,7 @@ var templates = [numKinds]string{
 	Displaced:      "so {Entries} lose<s> <its slot|their slots>",
 	Lost:           "so {Entries} lose<s> <its slot|their slots>, and <is|are> not chosen in any other",
 	Uncontested:    "without a rival, {Entries} <is|are> chosen in {slots}",
-	RepeatedChange: "the same change was proposed several times, and is also chosen in {slots}",
+	RepeatedChange: "a repeated change of members is chosen in {slots}, where it acts as a no-op",
 	Padding:        "the leader fills {Slots} with <a no-op|no-ops>, so that the change takes effect without further commands",
 
 	Overwrites:       "{nodes} replaces its vote for {entries} in {slots} by one for {parts}",
@@ -130,6 +130,7 @@ var templates = [numKinds]string{
 	LacksOnlyPromise:  "the proposer of ballot {ballot} has received no promises",
 	LacksOnlyVote:     "ballot {ballot} has no votes",
 	LogHolds:          "the log holds {entries} in {slots}",
+	LogLacks:          "it lacks {Entries}, which <was|were> proposed but not chosen",
 	Decisions:         "{clauses}",
 	Undecided:         "no node commits or aborts {entries}",
 	StillWaits:        "{Nodes} <is|are> still waiting for the outcome of {entries}",

@@ -56,6 +56,7 @@ S3 recovers banana in slot 2, because S1 reported accepting it in ballot 1, the 
 Now banana is chosen in slot 2, because a quorum (S1 and S3) has accepted it in ballot 9.
 Without a rival, date is chosen in slot 3.`, r.words())
 	require.Equal(t, "The log holds cherry, banana and date in slots 1 to 3. "+
+		"It lacks apple, which was proposed but not chosen. "+
 		"The clients get replies to 1 of their 4 commands. At the end, S2 is down.", r.Text(r.Ending...))
 }
 

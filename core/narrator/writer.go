@@ -2,7 +2,6 @@ package narrator
 
 import (
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -253,8 +252,13 @@ func bySlot(entries []Entry) []Entry {
 	if len(entries) < 2 || entries[0].Slot == 0 {
 		return entries
 	}
+	// Slots are chosen nearly in order, which an insertion sort handles in linear time.
 	sorted := append([]Entry(nil), entries...)
-	sort.Slice(sorted, func(a, b int) bool { return sorted[a].Slot < sorted[b].Slot })
+	for i := range sorted {
+		for k := i; k > 0 && sorted[k-1].Slot > sorted[k].Slot; k-- {
+			sorted[k-1], sorted[k] = sorted[k], sorted[k-1]
+		}
+	}
 	return sorted
 }
 
