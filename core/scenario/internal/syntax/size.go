@@ -60,7 +60,7 @@ func (p *lineParser) atBandwidthSetting() bool {
 // keyword only if a size follows.
 func (p *lineParser) cutTrailingSizeClause(commands []Command) ([]Command, int) {
 	n := len(commands) - 2
-	if n < 1 || commands[n].Text != "of" {
+	if p.err != nil || n < 1 || commands[n].Text != "of" {
 		return commands, 0
 	}
 	w := commands[n+1].Text

@@ -18,3 +18,10 @@ func TestBandwidthKeywordIsAValidNodeName(t *testing.T) {
 	require.Equal(t, words("bandwidth"), l[2].To)
 	require.Equal(t, Bits(1e9), l[2].Bandwidth)
 }
+
+func TestOperatorInPlaceOfACommandSizeIsAnError(t *testing.T) {
+	_, err := Parse("", "protocol paxos\nclients C1\nC1 sends m1 of ->\n", nil)
+	var errs Errors
+	require.ErrorAs(t, err, &errs)
+	require.Equal(t, Pos{3, 16}, errs[0].Pos)
+}
