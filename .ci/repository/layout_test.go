@@ -53,6 +53,7 @@ var importRules = []importRule{
 	{dir: "core/witness", ownDirs: []string{"core/paxos"}},
 	{dir: "core/release"},
 	{dir: "core/trace"},
+	{dir: "core/internal/votes"},
 	{dir: "core/kv", ownDirs: []string{"core/paxos"},
 		thirdParty: []string{"github.com/tidwall/btree"}},
 	{dir: "core/sim", ownDirs: []string{"core/trace"}},
