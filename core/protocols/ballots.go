@@ -51,6 +51,12 @@ func newBallotNumbering(p *sim.Place, scheme string) (*ballotNumbering, error) {
 	return s, nil
 }
 
+// MayUseBallot reports whether a proposer of single-value Paxos may use a number that no other has used.
+func MayUseBallot(p *sim.Place, o Options, proposer sim.Node, n int64) bool {
+	numbering, err := newBallotNumbering(p, o.Word("numbers"))
+	return err == nil && numbering.checkNumberUsable(n, proposer) == ""
+}
+
 // toBallot converts node's proposal number n to a ballot. It adds 1 to the round, because
 // core/paxos reserves ballot 0 to mean "no ballot".
 func (bn *ballotNumbering) toBallot(n int64, node sim.Node) paxos.Ballot {

@@ -21,6 +21,7 @@ type searchPurpose uint8
 
 const (
 	forMostClaims searchPurpose = iota
+	forVotes                    // those that the acceptors' last votes decide; see votes.go
 	forFullStates               // those that need the full state of every node
 	forPlainSafe                // `expect safe`, if other lines narrow the properties to check
 )
@@ -29,11 +30,19 @@ const (
 // r.statements[at]. There is usually one. Expectations that need a larger model get a search of
 // their own, so that the others can use the smaller one.
 func (r *Run) newExhaustiveSearches(x *syntax.Explore, at int) (all []*Search, err error) {
+	if x.Votes != nil {
+		s, err := r.newSearchForVotes(x, at)
+		return []*Search{s}, err
+	}
+
 	open := r.expectationsOfSearch(at)
 	for purpose := forMostClaims; purpose <= forPlainSafe; purpose++ {
-		s, err := r.newSearch(x, at, purpose)
+		s, err := r.newSearch(x, at, purpose, reachabilityExpectations(open))
 		if err != nil {
 			return nil, err
+		}
+		if purpose == forVotes && !s.answerFromVotes() {
+			continue
 		}
 
 		before := len(open)
@@ -52,14 +61,17 @@ func (r *Run) newExhaustiveSearches(x *syntax.Explore, at int) (all []*Search, e
 // handlesClaim reports whether search s is responsible for the expectation c. One `explore` line
 // may start several searches, which divide its expectations between them.
 func (s *Search) handlesClaim(c syntax.Claim) bool {
+	if claim, ok := c.(*syntax.Reachable); ok {
+		return slices.Contains(s.reachabilityClaims, s.goalOf(claim))
+	}
+	if s.purpose == forVotes {
+		return false
+	}
 	if isPlainSafe(c) {
 		return s.purpose != forFullStates && !s.omitsProperties()
 	}
 	if s.purpose == forPlainSafe {
 		return false
-	}
-	if _, ok := c.(*syntax.Reachable); ok {
-		return s.purpose == forFullStates
 	}
 	// An end state is one in which nothing more can happen. Whether a state is one depends on which
 	// nodes stay crashed and on which value each proposer was given. A search that models proposers

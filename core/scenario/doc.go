@@ -42,7 +42,7 @@
 //   - condition.go and match.go: evaluating conditions, and matching messages.
 //   - outcome.go and claim.go: expectations. run_file.go and verdict.go: running a whole file.
 //   - search.go and actors.go, then end_states.go, reach.go and counterexample.go: `explore` lines,
-//     which build on core/explore.
+//     which build on core/explore. votes.go answers questions about last votes without it.
 //
 // # Limits
 //

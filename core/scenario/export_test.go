@@ -2,6 +2,8 @@ package scenario
 
 import (
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/explore"
+	"github.com/synodlab/synod/core/internal/votes"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -11,6 +13,20 @@ import (
 func (s *Search) Origin(old *sim.World) (*sim.World, *sim.Place, check.Config) {
 	return s.initialSimulation(old), &s.run.cluster, s.modelConfig.Judge
 }
+
+// Graph returns the model and the states of a search that has not been released.
+func (s *Search) Graph() (explore.Real, *explore.Search, *explore.Kinds) {
+	return s.model, s.stateGraph, s.modelConfig.Kinds
+}
+
+// ValueName returns the name of a value in the messages of the search's model.
+func (s *Search) ValueName(v sim.Value) string { return s.modelConfig.Judge.Log.Names.Text(v) }
+
+// Future returns the values that can be chosen after the votes of an `explore votes` line, or nil.
+func (s *Search) Future() *votes.Future { return s.voteQuestions[0].future }
+
+// UsedVotes reports whether the votes alone have answered the search.
+func (s *Search) UsedVotes() bool { return s.purpose == forVotes }
 
 // DiskFields returns the names of the records that the nodes of s keep on disk.
 func (s *Search) DiskFields() []string { return s.run.Protocol.Fields }

@@ -116,6 +116,11 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 		s.Reached[i].writeJSON(w)
 	}
 	w.Close(']')
+	w.Open("answers", '[')
+	for _, a := range s.Answers() {
+		a.writeJSON(w)
+	}
+	w.Close(']')
 
 	w.Close('}')
 }
@@ -127,6 +132,38 @@ func (r *Reached) writeJSON(w *trace.JSONWriter) {
 	w.Int("states", int64(r.Then.Distinct))
 	w.String("way", r.Way())
 	w.Close('}')
+}
+
+func (a *Answer) writeJSON(w *trace.JSONWriter) {
+	w.Open("", '{')
+	w.String("question", a.Question)
+	w.String("givens", a.Givens)
+	w.Open("votes", '[')
+	for _, v := range a.Votes {
+		w.Open("", '{')
+		w.Int("ballot", v.Ballot)
+		w.String("value", v.Value)
+		w.Close('}')
+	}
+	w.Close(']')
+	w.String("verdict", a.Verdict.String())
+	w.String("headline", a.Headline)
+	writePassagesJSON(w, "reasons", a.Reasons)
+	w.String("outlook", a.Outlook)
+	writePassagesJSON(w, "outlookReasons", a.OutlookReasons)
+	w.String("way", a.Way)
+	w.Close('}')
+}
+
+func writePassagesJSON(w *trace.JSONWriter, name string, passages []Passage) {
+	w.Open(name, '[')
+	for _, p := range passages {
+		w.Open("", '{')
+		w.String("text", p.Text)
+		w.Strings("items", p.Items)
+		w.Close('}')
+	}
+	w.Close(']')
 }
 
 func (b *Break) writeJSON(w *trace.JSONWriter) {

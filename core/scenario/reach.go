@@ -2,10 +2,12 @@ package scenario
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/explore"
+	"github.com/synodlab/synod/core/internal/votes"
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
@@ -13,8 +15,10 @@ import (
 
 // Reached is a state that a search found for a `reachable` or `unreachable` claim.
 type Reached struct {
-	Claim    *syntax.Reachable
-	Shortest int            // the length of the shortest path to the state, in transitions
+	Claim *syntax.Reachable
+	// Shortest is the length of the shortest path to the state, in transitions. If the acceptors'
+	// last votes have decided the claim, another path may be shorter.
+	Shortest int
 	Path     []string       // that path, as the lines of a manually scheduled scenario
 	Then     explore.Result // the statistics of the search when it found the state
 
@@ -22,9 +26,28 @@ type Reached struct {
 	violatedChecks []string // the checks that the path violates
 }
 
-// setReachabilityGoals configures the search to look for the states that the Reachable claims
+// reachabilityExpectations returns the expectations whose claim is `reachable` or `unreachable`.
+func reachabilityExpectations(all []*Expect) []*Expect {
+	return slices.DeleteFunc(slices.Clone(all), func(x *Expect) bool {
+		_, ok := x.Claim.(*syntax.Reachable)
+		return !ok
+	})
+}
+
+// goalOf returns the claim that describes the state which c is about.
+func (s *Search) goalOf(c *syntax.Reachable) *syntax.Reachable {
+	if len(c.Parts) == 0 {
+		return s.askedVotes
+	}
+	return c
+}
+
+// setReachabilityGoals configures the search to look for the states that some Reachable claims
 // describe.
 func (s *Search) setReachabilityGoals(claims []*Expect) error {
+	if len(claims) == 0 {
+		return nil
+	}
 	sub, err := s.replaySetupSteps(nil)
 	if err != nil {
 		return err
@@ -32,11 +55,7 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 
 	parts := 0
 	for _, x := range claims {
-		c, ok := x.Claim.(*syntax.Reachable)
-		if !ok {
-			continue
-		}
-
+		c := x.Claim.(*syntax.Reachable)
 		var all explore.Condition
 		for i := range c.Parts {
 			p, err := sub.searchPredicate(&c.Parts[i])
@@ -163,9 +182,12 @@ func (r *Run) satisfies(claim *syntax.Reachable) bool {
 // evalReachable returns the result of `reachable …` or `unreachable …`.
 func (s *Search) evalReachable(c *syntax.Reachable) (met bool, detail string) {
 	for i := range s.Reached {
-		if x := &s.Reached[i]; x.Claim == c {
+		if x := &s.Reached[i]; x.Claim == s.goalOf(c) {
 			return !c.Not, "yes: " + x.Text()
 		}
+	}
+	if q := s.voteQuestionOf(s.goalOf(c)); q != nil {
+		return c.Not && q.answer.Verdict == votes.Unreachable, s.unreachedVotesText(q)
 	}
 	// An incomplete search proves neither claim, so both are unmet.
 	if !s.isConclusive() {
@@ -181,7 +203,7 @@ func (s *Search) evalReachable(c *syntax.Reachable) (met bool, detail string) {
 func (s *Search) describeUnreachedGoals() string {
 	var texts []string
 	for _, c := range s.unreachedClaims() {
-		if text := c.Text(); !slices.Contains(texts, text) {
+		if text := s.goalText(c); !slices.Contains(texts, text) {
 			texts = append(texts, text)
 		}
 	}
@@ -191,22 +213,44 @@ func (s *Search) describeUnreachedGoals() string {
 	return "no state satisfies " + strings.Join(texts, ", and none satisfies ")
 }
 
+// goalText describes the state that a claim is about.
+func (s *Search) goalText(c *syntax.Reachable) string {
+	if c == s.askedVotes {
+		return "this combination of votes"
+	}
+	return c.Text()
+}
+
 // Outcome says which conditions were reached, and after how many transitions.
 func (r *Reached) Outcome() string {
-	quick := r.parentSearch.takenShortcuts() != 0
-	return r.Claim.Text() + " is reached " + pathLengthText(r.Shortest, quick)
+	s := r.parentSearch
+	text := s.goalText(r.Claim) + " is reached "
+	if s.purpose == forVotes {
+		return text + "after " + strconv.Itoa(r.Shortest) + " actions"
+	}
+	return text + pathLengthText(r.Shortest, s.takenShortcuts() != 0)
 }
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
 func (r *Reached) Text() string {
+	if r.parentSearch.purpose == forVotes {
+		return r.Outcome()
+	}
 	return r.Outcome() + "; " + r.parentSearch.stateCountText(&r.Then) + " by then"
 }
 
 // Way returns the text of a manually scheduled scenario that ends in the state.
 func (r *Reached) Way() string {
-	text := r.parentSearch.scenarioReachingState(r.Claim.Text(), r.Shortest, r.Path)
-	for i := range r.Claim.Parts {
-		text += "expect " + r.Claim.Parts[i].Text + "\n"
+	s := r.parentSearch
+	var text string
+	if s.Explore.Votes != nil {
+		// The votes are not expected, so that anyone may continue the run by hand.
+		text = s.headingOfRunToVotes() + s.scenarioFromPath(r.Path)
+	} else {
+		text = s.scenarioReachingState(r.Claim.Text(), r.Shortest, r.Path)
+		for i := range r.Claim.Parts {
+			text += "expect " + r.Claim.Parts[i].Text + "\n"
+		}
 	}
 	for _, name := range r.violatedChecks {
 		text += "expect breaks " + name + "\n"

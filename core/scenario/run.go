@@ -63,6 +63,7 @@ type Run struct {
 	scriptDone             bool             // all steps are done, and only searches remain
 	searches               []*Search
 	searchBounds           Bounds // the limits for each search
+	voteSteps              int    // the work done on questions about votes
 	evalCost               int    // the work done between events; see cost.go
 	totalCommandBytes      int    // the total declared size of the commands
 	pollCount              int    // the number of calls to chargeForRechecks

@@ -91,7 +91,8 @@ func (s *Search) unansweredOutcome() (o Outcome, ok bool) {
 	switch {
 	case s.Unknown() != "":
 		detail = "unknown: " + s.Unknown()
-	case s.Over && !s.Complete() && s.Full != stopReasonUser && !s.exposedMistake():
+	case s.Over && !s.Complete() && s.Full != stopReasonUser && !s.exposedMistake() &&
+		!s.reachedAllGoals():
 		// A violation may lie beyond the limit that has ended the search.
 		detail = s.summaryText()
 	}

@@ -32,12 +32,15 @@ func (r *Run) prepareSearches() error {
 	return nil
 }
 
-// newSearch prepares the search of an `explore` line.
-func (r *Run) newSearch(x *syntax.Explore, at int, purpose searchPurpose) (*Search, error) {
+// newSearch prepares the search of an `explore` line. If it is for states, it looks for those that
+// the expectations in states describe.
+func (r *Run) newSearch(
+	x *syntax.Explore, at int, purpose searchPurpose, states []*Expect,
+) (*Search, error) {
 	s := &Search{Explore: x, run: r, purpose: purpose}
 	s.mistake = r.Protocol.Mistake(&r.cluster, r.protocolOptions)
 	log := &trace.Log{}
-	whole := purpose == forFullStates
+	whole := purpose == forVotes || purpose == forFullStates
 	s.replaySetupSteps = r.newReplayFunc(at, MaxEvents, log)
 	if _, err := s.replaySetupSteps(nil); err != nil {
 		return nil, err
@@ -48,7 +51,7 @@ func (r *Run) newSearch(x *syntax.Explore, at int, purpose searchPurpose) (*Sear
 		return nil, err
 	}
 	switch purpose {
-	case forFullStates:
+	case forVotes, forFullStates:
 		goals = searchProperties{}
 	case forPlainSafe:
 		goals = searchProperties{names: r.safetyProperties()}
@@ -81,7 +84,7 @@ func (r *Run) newSearch(x *syntax.Explore, at int, purpose searchPurpose) (*Sear
 	s.addExposingFaults()
 	s.modelConfig.Whole = whole || s.proposerStateNotInMessages()
 	if whole {
-		return s, s.setReachabilityGoals(r.expectationsOfSearch(at))
+		return s, s.setReachabilityGoals(states)
 	}
 	return s, nil
 }
@@ -114,10 +117,11 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 	}
 
 	b.Stay = x.Restarts == 0
-	if x.Numbers != nil {
-		if x.Numbers.Hi-x.Numbers.Lo >= maxFaultBound {
-			return s.run.errorAt(x.Pos, "the search has too many numbers", "at most 63")
-		}
+	// The votes alone can answer a question about any range of numbers.
+	if s.hasTooManyNumbers() && x.Votes == nil {
+		return s.run.errorAt(x.Pos, "the search has too many numbers", "at most 63")
+	}
+	if x.Numbers != nil && !s.hasTooManyNumbers() {
 		for n := x.Numbers.Lo; n <= x.Numbers.Hi; n++ {
 			b.Numbers = append(b.Numbers, int64(n))
 		}
@@ -154,6 +158,12 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 
 	b.Once = x.Once
 	return nil
+}
+
+// hasTooManyNumbers reports whether the range of numbers is too wide for a search of states.
+func (s *Search) hasTooManyNumbers() bool {
+	numbers := s.Explore.Numbers
+	return numbers != nil && numbers.Hi-numbers.Lo >= maxFaultBound
 }
 
 // hasLogReplicas reports whether the protocol is one of the two implementations of Multi-Paxos. Only

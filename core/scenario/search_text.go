@@ -158,6 +158,8 @@ func (s *Search) Said() (parts []string) {
 	}
 	switch {
 	case s.reachedAllGoals():
+	case s.purpose == forVotes:
+		parts = append(parts, s.summaryText())
 	case s.Complete():
 		parts = append(parts, s.summaryText()+": "+s.sizeText())
 		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.reachabilityClaims) == 0 {
@@ -235,6 +237,8 @@ func (s *Search) summaryText() string {
 		return "inconclusive: `" + syntax.UnknownSearchBound(s.Explore) + "` is not a bound of this protocol, so it was searched as two more values (if they are values, list the number first)"
 	case s.Complete() && s.Unknown() != "":
 		return s.unknownText()
+	case s.Complete() && s.purpose == forVotes && s.Explore.Votes != nil:
+		return "no run ends with these votes"
 	case s.Complete() && len(s.reachabilityClaims) > 0:
 		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete() && len(s.modelConfig.Goals) == 0:

@@ -282,11 +282,7 @@ func diskArguments(fields []string) arguments {
 // quorumArguments returns the arguments that the sizes of Paxos's quorums preserve.
 func (s *Search) quorumArguments() arguments {
 	acceptors := len(s.run.cluster.With(sim.Acceptor))
-	votes := s.modelConfig.Judge.Quorum
-	promises, err := strconv.Atoi(s.optionValue("prepare-quorum"))
-	if err != nil {
-		promises = votes
-	}
+	promises, votes := s.run.quorumSizes()
 
 	correct := promises+votes > acceptors
 	if s.sharesBallots() {
@@ -302,6 +298,15 @@ func (s *Search) quorumArguments() arguments {
 	return everyArgument
 }
 
+// quorumSizes returns the numbers of promises and of votes that a ballot needs.
+func (r *Run) quorumSizes() (promises, votes int) {
+	votes = r.checkerConfig(r.protocolOptions).Quorum
+	if promises, err := strconv.Atoi(r.ChangedOption("prepare-quorum")); err == nil {
+		return promises, votes
+	}
+	return votes, votes
+}
+
 // optionValue returns the value of an option, or "" if the protocol does not have it.
 func (s *Search) optionValue(name string) string {
 	if values := s.run.protocolOptions[name]; len(values) > 0 {
@@ -313,15 +318,21 @@ func (s *Search) optionValue(name string) string {
 // sharesBallots reports whether the protocol lets several proposers use the same number.
 func (s *Search) sharesBallots() bool { return s.optionValue("numbers") == "counter" }
 
-// settingArguments returns the arguments that apply to s, whatever it looks for.
-func (s *Search) settingArguments() arguments {
-	protocol := s.run.Protocol
-	holding := protocolArguments[protocol.Name] & s.quorumArguments() & s.networkArguments()
-	for _, option := range protocol.Options {
-		if values := s.run.protocolOptions[option.Name]; !slices.Equal(values, option.Values[:1]) {
+// optionArguments returns the arguments that the protocol and its options preserve.
+func (r *Run) optionArguments() arguments {
+	holding := protocolArguments[r.Protocol.Name]
+	for _, option := range r.Protocol.Options {
+		if values := r.protocolOptions[option.Name]; !slices.Equal(values, option.Values[:1]) {
 			holding &= argumentsOfOption(option.Name, values)
 		}
 	}
+	return holding
+}
+
+// settingArguments returns the arguments that apply to s, whatever it looks for.
+func (s *Search) settingArguments() arguments {
+	protocol := s.run.Protocol
+	holding := s.run.optionArguments() & s.quorumArguments() & s.networkArguments()
 	for _, bound := range describeSearchBounds(s.Explore) {
 		holding &= boundArguments[bound[0]]
 	}

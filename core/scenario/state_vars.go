@@ -54,7 +54,11 @@ func (r *Run) readStateVar(n sim.Node, row int) sim.Cell {
 // compareStateVar compares a state variable at node n with text. name is the variable's name as the
 // scenario writes it, which selects the notation for an empty value.
 func (r *Run) compareStateVar(n sim.Node, row int, name string, op syntax.Op, text string) bool {
-	c := r.readStateVar(n, row)
+	return r.compareStateValue(r.readStateVar(n, row), row, name, op, text)
+}
+
+// compareStateValue compares c, a value of a state variable, with text.
+func (r *Run) compareStateValue(c sim.Cell, row int, name string, op syntax.Op, text string) bool {
 	if c == trace.Absent {
 		return false
 	}

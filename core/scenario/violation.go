@@ -94,7 +94,11 @@ func (s *Search) scenarioReachingState(what string, shortest int, path []string)
 	if title := s.run.Scenario.Header.Title; title != "" {
 		found += ", in: " + title
 	}
-	return "title The shortest way to " + what + ": " + strconv.Itoa(shortest) +
+	title := "The shortest way to "
+	if s.purpose == forVotes {
+		title = "A short way to "
+	}
+	return "title " + title + what + ": " + strconv.Itoa(shortest) +
 		" actions\n" + ProseLine("about", found) + "\n" + s.scenarioFromPath(path) + "open here\n"
 }
 

@@ -123,7 +123,8 @@ type (
 )
 
 // Reachable is `reachable CONDITION and CONDITION…`: the search finds a state, not necessarily an
-// end state, that satisfies all the conditions. `unreachable …` is the negation.
+// end state, that satisfies all the conditions. `unreachable …` is the negation. Without any
+// Parts, the claim is about the votes of the `explore` line.
 type Reachable struct {
 	Not   bool
 	Parts []Asked

@@ -88,7 +88,7 @@ type completer struct {
 	contextParser           fileParser      // the lines above, and the header lines below
 	builder                 scenarioBuilder // has parsed the first run up to the current line
 	protocolVocabulary      *ProtocolWords
-	afterExploreLine        bool         // whether an `explore` line is above
+	lastExploreLine         *Explore     // the last `explore` line above, or nil
 	mentionedValues         []string     // the values that the statements above mention
 	unknownWordClass        wordClass    // how the parser treats an unknown word at the cursor
 	candidateRejected       bool         // the last candidate is invalid at the cursor
@@ -176,7 +176,7 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 
 // collectMentionedValues parses lines and remembers the commands and values that they mention.
 func (c *completer) collectMentionedValues(lines []Line) {
-	for _, s := range c.builder.parseBody(lines, c.protocolVocabulary, &c.afterExploreLine) {
+	for _, s := range c.builder.parseBody(lines, c.protocolVocabulary, &c.lastExploreLine) {
 		switch s := s.(type) {
 		case *Explore:
 			c.mentionedValues = append(c.mentionedValues, s.Values...)
@@ -228,7 +228,7 @@ func (c *completer) classifyWord(word string) wordClass {
 
 	// Make copies, because parsing the line modifies them.
 	run := c.builder
-	search := c.afterExploreLine
+	search := c.lastExploreLine
 	c.candidateRejected = false
 	c.lineIncomplete = false
 	p := run.newLineParser(&l)

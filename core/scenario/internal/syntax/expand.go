@@ -53,7 +53,7 @@ func (b *scenarioBuilder) build(c, run int) *Scenario {
 	b.manuallyScheduled = b.header.ByHand
 
 	own := b.vocabulary.findProtocol(b.header.Protocol.Name)
-	search := false
+	var search *Explore
 	for _, part := range parts {
 		s.Body = append(s.Body, b.parseBody(part.Body, own, &search)...)
 		if part == parts[0] {
@@ -192,7 +192,7 @@ func (b *scenarioBuilder) newLineParser(l *Line) *lineParser {
 
 // parseControlBlock parses a `control` block, which repeats the scenario's steps with another
 // protocol.
-func (b *scenarioBuilder) parseControlBlock(c *Control, search bool) Variant {
+func (b *scenarioBuilder) parseControlBlock(c *Control, search *Explore) Variant {
 	v := Variant{Origin: Origin{Pos: c.Line.Pos}}
 	if p := b.newLineParser(&c.Line); p != nil {
 		p.requireKeyword("control")
@@ -219,8 +219,10 @@ func (b *scenarioBuilder) addErrorIfAny(err *Error) {
 }
 
 // parseBody parses lines into statements, and validates their names against the protocol's words.
-// *search says whether an `explore` line came earlier; parseBody sets it when it parses one.
-func (b *scenarioBuilder) parseBody(lines []Line, words *ProtocolWords, search *bool) []Statement {
+// *search is the last `explore` line so far, or nil; parseBody updates it.
+func (b *scenarioBuilder) parseBody(
+	lines []Line, words *ProtocolWords, search **Explore,
+) []Statement {
 	statements := make([]Statement, 0, len(lines))
 	for i := range lines {
 		if b.overListLimit {

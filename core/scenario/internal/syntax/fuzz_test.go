@@ -65,6 +65,8 @@ func FuzzParseAndFormatAgree(f *testing.F) {
 		"servers 1..4\npartition $p\nuntil ${q}ms")
 	f.Add("TITLE a \"b # c\nCASE x $y \"\nExpect in AT least 3 runs C1 heard a , b")
 	f.Add("seed 1\nseed 2 # x\nservers A\nnote \"a # b\"\ndeliver accept( a, {b  c} d )#3 A->A # 4")
+	f.Add("protocol paxos\nservers S1..S4\neach b in 1 20\n" +
+		"explore VOTES ( $b , x ), None (2,\"a, b)\") (0,{1, 2}) crashes 1\nexpect not reachable")
 	f.Fuzz(checkText)
 }
 

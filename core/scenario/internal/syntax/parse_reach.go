@@ -10,8 +10,12 @@ func (p *lineParser) atReachabilityKeyword() bool {
 }
 
 // parseReachable parses `reachable CONDITION and CONDITION…` or its negation, `unreachable …`.
+// Below `explore votes`, the claim has no conditions.
 func (p *lineParser) parseReachable(not bool) Claim {
 	c := &Reachable{Not: not != (p.requireOneOf(reachabilityKeywords) == "unreachable")}
+	if p.atEnd() {
+		return c
+	}
 	for {
 		c.Parts = append(c.Parts, p.parseReachableCondition())
 		if !p.consume("and") {

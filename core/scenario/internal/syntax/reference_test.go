@@ -21,6 +21,8 @@ func TestEveryExampleInTheReferenceParses(t *testing.T) {
 				text = s.line + "\n"
 			case strings.HasPrefix(s.line, "case"):
 				text = testHeader + "case a\n" + s.line + "\n"
+			case s.line == "expect reachable":
+				text = testHeader + "explore votes none\n" + s.line + "\n"
 			case c.title == searchSectionTitle && s.line[:6] == "expect":
 				text = testHeader + "explore depth 3\n" + s.line + "\n"
 			}

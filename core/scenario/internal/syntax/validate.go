@@ -190,17 +190,13 @@ func (b *scenarioBuilder) validateCaseBlockRef(u nameRef) {
 }
 
 // validateStatement checks that a statement is allowed after the statements above it.
-func (b *scenarioBuilder) validateStatement(s Statement, search *bool) {
+func (b *scenarioBuilder) validateStatement(s Statement, search **Explore) {
 	switch s := s.(type) {
 	case *Explore:
-		*search = true
+		*search = s
 	case *Expect:
-		if Searches(s.Claim) && !*search {
-			b.addError(&Error{
-				Pos:     s.Pos,
-				Wanted:  "an `explore` line above it",
-				Problem: "this expectation needs a search above it",
-			})
+		if Searches(s.Claim) {
+			b.addErrorIfAny(validateSearchClaim(s, *search))
 		}
 		if s.HasAt && b.manuallyScheduled {
 			b.rejectTimedTrigger(s.Pos, "at")
@@ -221,6 +217,33 @@ func (b *scenarioBuilder) validateStatement(s Statement, search *bool) {
 			}
 		}
 	}
+}
+
+// validateSearchClaim checks that the `explore` line above an expectation can decide it.
+func validateSearchClaim(x *Expect, search *Explore) *Error {
+	c, isReachable := x.Claim.(*Reachable)
+	isAboutVotes := isReachable && len(c.Parts) == 0
+	switch {
+	case search == nil:
+		return &Error{
+			Pos:     x.Pos,
+			Problem: "this expectation needs a search above it",
+			Wanted:  "an `explore` line above it",
+		}
+	case isAboutVotes && search.Votes == nil:
+		return &Error{
+			Pos:     x.Pos,
+			Problem: "this expectation names no state",
+			Wanted:  "a condition, like `chosen red`, or an `explore votes` line above it",
+		}
+	case !isAboutVotes && search.Votes != nil:
+		return &Error{
+			Pos:     x.Pos,
+			Problem: "the `explore` line above this expectation asks only about its votes",
+			Wanted:  "`expect reachable` or `expect unreachable`, without a condition",
+		}
+	}
+	return nil
 }
 
 // timedTriggerKeywords maps the prefixes that need a timed schedule to their keywords.

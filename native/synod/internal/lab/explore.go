@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -93,6 +94,13 @@ through a state in which the whole condition is true. The answer is either the s
 that leads there, or "no, within" the bounds; "expect unreachable" expects the latter. This
 requires a separate search with full states.
 
+Last votes. "explore votes (1,x) (3,y) none" asks whether the acceptors can have these last votes,
+and which values can still be chosen. For correct rules, the answer comes at once, from the votes
+alone: a short run that the protocol has replayed, or the reason why there is none. The same holds
+for "expect reachable" if its conditions are only about accepted and accepted_value. A search with
+full states answers instead if an option breaks a rule, if steps precede the line, if it has bounds
+such as crashes or depth, and with --actors.
+
 Symmetry. With --symmetry, states of the Paxos.tla graph count as one if they differ only in the
 names of acceptors, or in the names of values that any proposal number may propose. Verdicts,
 depth and shortest lengths stay the same. The numbers of distinct and generated states shrink, but
@@ -118,7 +126,8 @@ and counterexample.
 
 Each exploration also has violations[], with check, shortest, states (visited by then) and
 counterexample; and reached[], with text, shortest, states and way for each expectation of a
-reachable state.
+reachable state; and answers[], with question, givens, votes, verdict (reachable, unreachable or
+unknown), headline, reasons, outlook, outlookReasons and way for each question about last votes.
 
 The exit code is 0 if all expectations are met and no check fails unexpectedly, 1 otherwise, and
 2 for invalid input. A search without an expectation fails if a limit ends it early.`,
@@ -269,6 +278,10 @@ func printSearchResults(w io.Writer, indent string, searches []*scenario.Search)
 		for _, part := range s.Said() {
 			fmt.Fprintf(w, "%s  %s\n", indent, part)
 		}
+		for _, answer := range s.Answers() {
+			printAnswer(w, indent+"  ", &answer)
+		}
+
 		var ways []string
 		for i := range s.Breaks {
 			ways = append(ways, s.Breaks[i].Counterexample())
@@ -285,4 +298,32 @@ func printSearchResults(w io.Writer, indent string, searches []*scenario.Search)
 			}
 		}
 	}
+}
+
+// printAnswer prints a question about the acceptors' last votes, and its answer.
+func printAnswer(w io.Writer, indent string, a *scenario.Answer) {
+	printSection := func(heading string, passages []scenario.Passage) {
+		fmt.Fprintln(w)
+		printParagraph(w, indent, heading)
+		for _, p := range passages {
+			printParagraph(w, indent+"  ", p.Text)
+			for _, item := range p.Items {
+				printParagraph(w, indent+"    ", item)
+			}
+		}
+	}
+
+	printSection(a.Question, []scenario.Passage{{Text: a.Givens}})
+	printSection(a.Headline, a.Reasons)
+	if a.Outlook != "" {
+		printSection(a.Outlook, a.OutlookReasons)
+	}
+	fmt.Fprintln(w)
+}
+
+// isOnlyAQuestion reports whether a run does nothing but ask about votes. Its own state, in which
+// nobody has voted, would look like a part of the answer.
+func isOnlyAQuestion(v *scenario.RunVerdict) bool {
+	hasAnswers := func(s *scenario.Search) bool { return len(s.Answers()) > 0 }
+	return v.Events == 0 && slices.ContainsFunc(v.Searches, hasAnswers)
 }

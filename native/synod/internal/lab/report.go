@@ -74,7 +74,7 @@ func (r *report) print(w io.Writer) {
 		fmt.Fprintf(w, "Checks:\n%s\n", &results)
 	}
 
-	if single {
+	if single && !isOnlyAQuestion(&v.First) {
 		printFinalState(w, &v.First.Table, r.story.conditions)
 	}
 	r.printSearchSummary(w)

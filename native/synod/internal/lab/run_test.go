@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/scenario"
 )
 
 func pictureOf(t *testing.T, source string, f runFlags) string {
@@ -44,4 +45,23 @@ explore numbers 1..2 values a b
 	}
 
 	require.NotContains(t, pictureOf(t, name, runFlags{protocol: "paxos"}), ">breaks ")
+}
+
+func TestReportPrintsTheAnswerToAQuestionAboutVotes(t *testing.T) {
+	for _, votes := range []string{"(1,x) (3,x) none", "(1,x) (2,y) (3,z)"} {
+		text := "protocol paxos\nproposers P1\nacceptors A1..A3\nexplore votes " + votes
+		file, err := scenario.Parse("", text, scenario.Known())
+		require.NoError(t, err)
+		r, err := runForReport(file, scenario.Choice{})
+		require.NoError(t, err)
+		var out strings.Builder
+		r.print(&out)
+
+		printed := strings.Join(strings.Fields(out.String()), " ")
+		a := r.verdict.First.Searches[0].Answers()[0]
+		for _, part := range []string{a.Givens, a.Headline, a.Reasons[0].Text, a.Outlook, a.Way} {
+			require.Contains(t, printed, strings.Join(strings.Fields(part), " "))
+		}
+		require.NotContains(t, printed, "Final state", "that state is not the one in question")
+	}
 }

@@ -140,7 +140,18 @@ func addAccount(page *webpage.Page, r *scenario.Run, view link.View) {
 	page.Explanation = append(page.Explanation,
 		strings.Join(story.violations, " "), protocolParagraph(protocol))
 
-	if len(r.Searches()) > 0 {
+	searches := false
+	for _, s := range r.Searches() {
+		searches = searches || !s.Over || len(s.Answers()) == 0
+		for _, a := range s.Answers() {
+			// An answer from the votes alone is known before any search begins.
+			if s.Over {
+				page.Explanation = append(page.Explanation, a.Question+" "+a.Givens,
+					strings.TrimSpace(a.Headline+" "+a.Outlook))
+			}
+		}
+	}
+	if searches {
 		page.Explanation = append(page.Explanation,
 			"In a browser, this page searches for a run that fails, and shows the answer.")
 	}
