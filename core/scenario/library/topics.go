@@ -54,7 +54,7 @@ var teachingTopics = []struct{ title, ids string }{
 		"Why Paxos is safe",
 		`
 		T-05 B-63 K-25 K-26 T-09 L-04 E-26 E-33 K-24 K-27 K-29 K-30 K-31 K-32 E-34 E-29 X-03
-		L-16 X-05 T-04 B-14 T-12 B-16 B-18 B-19`,
+		L-16 X-26 X-27 X-05 T-04 B-14 T-12 B-16 B-18 B-19`,
 	},
 	{
 		"Liveness and leader election",
