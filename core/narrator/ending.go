@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
 
@@ -24,6 +25,7 @@ func (n *narrator) tellEnding() {
 	}
 	if n.hasBallots && len(n.choiceAt) == 0 {
 		n.endWithShortfall()
+		n.endWithChoosableValues()
 	}
 	if n.untoldLosses > 0 {
 		n.Details = append(n.Details, Fact{Kind: RandomLosses, Event: none, Count: n.untoldLosses})
@@ -83,6 +85,25 @@ func (n *narrator) endWithShortfall() {
 	if f.Ballot >= 0 && f.Count < f.Needed {
 		n.end(f)
 	}
+}
+
+// endWithChoosableValues names the values that the votes of the running acceptors leave to a new ballot.
+func (n *narrator) endWithChoosableValues() {
+	values, ok := n.run.ChoosableValues()
+	// A node that has lost its disk may show no vote, but takes no part in a quorum either.
+	if !ok || len(n.Retirements) > 0 || len(n.records) == 0 {
+		return
+	}
+	if len(values) == 0 {
+		n.end(Fact{Kind: CanChooseAny})
+		return
+	}
+
+	f := Fact{Kind: CanChooseOnly, Nodes: n.down & n.run.NodesWith(sim.Acceptor)}
+	for _, v := range values {
+		f.Entries = append(f.Entries, Entry{Value: v})
+	}
+	n.end(f)
 }
 
 func (n *narrator) endWithLog() {

@@ -159,6 +159,8 @@ const (
 	LacksVotes
 	LacksOnlyPromise
 	LacksOnlyVote
+	CanChooseAny
+	CanChooseOnly
 	LogHolds
 	LogLacks
 	Decisions

@@ -394,6 +394,43 @@ func TestRunWithoutADecisionHasAnOutcome(t *testing.T) {
 	}
 }
 
+func TestOpenValueEndsWithTheValuesThatCanBeChosen(t *testing.T) {
+	const (
+		nodes = "proposers P1 P2\nacceptors A1 A2 A3\nschedule by-hand\n"
+		first = "P1 proposes x\ndeliver all prepare\ndeliver all promise\ndeliver accept P1 -> A1\n"
+		both  = first + "P2 proposes y\ndeliver prepare P2 -> A2 A3\ndeliver all promise\n" +
+			"deliver accept P2 -> A2\n"
+		paxos = "protocol paxos\n" + nodes
+	)
+	for text, want := range map[string]string{
+		paxos + first:              "any",
+		paxos + both:               "x y",
+		paxos + first + "crash A2": "x",
+		paxos + both + "crash A1":  "y",
+
+		"protocol textbook prepare-quorum=3 quorum=2\n" + nodes + first: "x",
+
+		paxos + both + "crash A1 A2":                                     "",
+		paxos + both + "deliver accept P2 -> A3":                         "",
+		paxos + both + "wipe A1":                                         "",
+		"protocol textbook\n" + nodes + both + "wipe A1\ntry restart A1": "",
+		"protocol textbook adopt=none\n" + nodes + both:                  "",
+	} {
+		r := tell(t, text)
+		var values []string
+		switch f := r.Ending[len(r.Ending)-1]; f.Kind {
+		case CanChooseAny:
+			values = []string{"any"}
+		case CanChooseOnly:
+			for _, e := range f.Entries {
+				values = append(values, r.run.Log.Names.Text(e.Value))
+			}
+			require.Equal(t, strings.Contains(text, "crash"), f.Nodes != 0, text)
+		}
+		require.Equal(t, want, strings.Join(values, " "), text)
+	}
+}
+
 func TestOutcomeCountsTheCommandsThatGetAReply(t *testing.T) {
 	r := tell(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nat 1s crash S1\nC1 sends m2\n")
 	require.Equal(t, Fact{Kind: CommandsAnswered, Event: none, Count: 1, Needed: 2}, r.Ending[0])

@@ -129,6 +129,8 @@ var templates = [numKinds]string{
 	LacksVotes:        "ballot {ballot} has {count} of the {needed} votes that it needs",
 	LacksOnlyPromise:  "the proposer of ballot {ballot} has received no promises",
 	LacksOnlyVote:     "ballot {ballot} has no votes",
+	CanChooseAny:      "a new ballot can still choose any value",
+	CanChooseOnly:     "unless a delayed message arrives first[ or {Nodes} restart<s>], a new ballot can choose only {alternatives}",
 	LogHolds:          "the log holds {entries} in {slots}",
 	LogLacks:          "it lacks {Entries}, which <was|were> proposed but not chosen",
 	Decisions:         "{clauses}",

@@ -138,6 +138,13 @@ func (w *writer) field(name string, f *Fact) (string, number) {
 		return w.nodes(f.Receivers)
 	case "entries":
 		return w.entries(f.Entries), numberOf(len(f.Entries))
+	case "alternatives":
+		for i, e := range f.Entries {
+			if i > 0 {
+				text += " or "
+			}
+			text += w.value(e.Value)
+		}
 	case "slots":
 		return slotsText(f.Entries), numberOf(len(f.Entries))
 	case "count":
