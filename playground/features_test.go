@@ -40,6 +40,7 @@ var quickTests = map[string]string{
 	"playback":            "TestPlayingReachesTheEndAndStops",
 	"state table":         "TestStateTablesShowPaxosVariablesBeforeAndAfterARun",
 	"ballot table":        "TestBallotTableShowsBothValuesOfAReusedBallot",
+	"typed votes":         "TestTypedVotesGetARunThatCanBeContinued",
 	"event list":          "TestEventTableListsEveryEvent",
 	"overview strip":      "TestOverviewStripShowsTheWholeRun",
 	"notations":           "TestWorkbenchDefaultsToThePaxosNotationOfTheLessons",

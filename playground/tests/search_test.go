@@ -114,12 +114,12 @@ func TestStateFoundByTheModelCheckerOpensAsAShortestTrace(t *testing.T) {
 	t.Parallel()
 	p := open(t, desktop, linkOf(t, []byte("protocol paxos\n"+threeAcceptors+
 		"explore numbers 0..1 values red blue\n"+
-		"expect reachable A1.v_a = red and A2.v_a = blue\n"+
+		"expect reachable A1 accepted red and A2 accepted blue\n"+
 		"expect unreachable chosen red and chosen blue\n")))
-	p.awaitText(searchSection, "A1.v_a = red and A2.v_a = blue is reached after 12 actions")
+	p.awaitText(searchSection, "A1 accepted red and A2 accepted blue is reached after 12 actions")
 	p.awaitText(searchSection, "no state satisfies chosen red and chosen blue within numbers 0..1")
 	p.press(searchSection, "Open the shortest run")
-	p.awaitText("h1", "The shortest way to A1.v_a = red and A2.v_a = blue: 12 actions")
+	p.awaitText("h1", "The shortest way to A1 accepted red and A2 accepted blue: 12 actions")
 	p.settle()
 	require.Equal(t, "2 of 2 expectations met", p.text(".expectations summary"))
 }

@@ -161,6 +161,36 @@ export interface Exploration {
   violations: Violation[];
   /** The states requested by `expect reachable` that the search found, nearest first. */
   reached: Reached[];
+  /** The search's questions about the acceptors' last votes. */
+  answers: VoteAnswer[];
+}
+
+/** A question about the acceptors' last votes and its answer, in the core's words. */
+export interface VoteAnswer {
+  question: string;
+  givens: string;
+  /** One for each acceptor, or none if the question leaves a vote open. */
+  votes: LastVote[];
+  verdict: "reachable" | "unreachable" | "unknown";
+  headline: string;
+  reasons: Passage[];
+  /** Says which values can still be chosen, or is "". */
+  outlook: string;
+  outlookReasons: Passage[];
+  /** A scenario that ends with the votes, or "". */
+  way: string;
+}
+
+/** If the value is "", the acceptor has never voted. */
+export interface LastVote {
+  ballot: number;
+  value: string;
+}
+
+/** A paragraph, and the list that follows it. */
+export interface Passage {
+  text: string;
+  items: string[];
 }
 
 /**

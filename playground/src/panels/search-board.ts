@@ -6,12 +6,14 @@ import type { Describe, Expectation, Exploration } from "../engine/abi";
 import { icon } from "../ui/icons";
 import { figures, headline, progressOf } from "./search-figures";
 import { controls, explorations, formatCount, isSearchAlone, runningOne } from "./search-results";
+import type { SettingsApp } from "./settings-form";
+import { voteAnswers } from "./vote-answer";
 
-export function searchBoard(app: App): TemplateResult | typeof nothing {
+export function searchBoard(app: SettingsApp): TemplateResult | typeof nothing {
   if (!isSearchAlone(app)) return nothing;
   const all = explorations(app);
   const at = runningOne(all);
-  return html`${all.map((x) => search(app, x, x === at))}`;
+  return html`${all.map((x) => (x.answers.length ? voteAnswers : search)(app, x, x === at))}`;
 }
 
 function search(app: App, x: Exploration, goesOn: boolean): TemplateResult {

@@ -7,7 +7,9 @@ import { hasBallots } from "../model/reasons";
 import { ballotBoard } from "../panels/ballots";
 import { logBoard } from "../panels/logs";
 import { isSearchAlone } from "../panels/search-results";
+import { canAskAboutVotes, voteForm } from "../panels/vote-form";
 import { isFromLibrary } from "./account";
+import { isExercise } from "./exercise";
 import { isOpenEnded } from "./moves";
 
 const ROWS = [
@@ -49,8 +51,18 @@ export function tablePanel(app: App): TemplateResult | typeof nothing {
   </div>`;
 }
 
+/** Whether the ballot table takes typed votes, because the visitor's run has none of its own yet. */
+export function takesVotes(app: App): boolean {
+  const isBlank = app.run.state.trace.count === 0 && isOpenEnded(app) && !isExercise(app);
+  return isBlank && looksLikeLesson(app) && canAskAboutVotes(app);
+}
+
 function ballotPanel(app: App): TemplateResult | typeof nothing {
   if (!looksLikeLesson(app)) return nothing;
+  if (takesVotes(app))
+    return html`<div class="lesson-panels" role="group" aria-label="Ballot table">
+      <section><h2>Ballots</h2>${voteForm(app)}</section>
+    </div>`;
   return html`<div class="lesson-panels" tabindex="0" role="group" aria-label="Ballot table">
     <section><h2>Ballots</h2>${ballotBoard(app)}</section>
   </div>`;

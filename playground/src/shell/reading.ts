@@ -18,6 +18,7 @@ import type { CompareApp } from "../panels/compare";
 import { shownAnswer } from "../panels/counterexample";
 import { isSearchAlone, searchLine } from "../panels/search-results";
 import type { SettingsApp } from "../panels/settings-form";
+import { soleAnswer } from "../panels/vote-answer";
 import { oncePerDoubleClick } from "../ui/double-click";
 import { icon } from "../ui/icons";
 import { aboutOriginal, changes, ending, moments, oncePerRun, rules } from "./account";
@@ -25,7 +26,7 @@ import { codeLabel } from "./code-label";
 import { isExercise, isSolved } from "./exercise";
 import { keepMovesInSight, nextExercise, saveButton, tally, wipeNotice } from "./exercise-parts";
 import { areInherited, goalList, unmetExpectations } from "./expectations";
-import { looksLikeLesson, tablePanel } from "./lesson-look";
+import { looksLikeLesson, tablePanel, takesVotes } from "./lesson-look";
 import { enqueue, isActing, isBuilding, isNewRun, startOver, undo } from "./moves";
 import { invitation, isContinued, nextMoves, resumeButtons } from "./next-moves";
 import { cases, narrow } from "./pickers";
@@ -100,7 +101,8 @@ export function readingPage(app: SettingsApp): TemplateResult {
       ${settled(nextExercise)} ${settled(wipeNotice)}
       ${unmetFirst ? nothing : unmet} ${movesFirst ? nothing : settled(goalList)}
       ${searchLine(app)} ${cases(app)} ${rulesFirst ? nothing : derived(rules)}
-      ${movesFirst ? nothing : resume} ${settled(moments)} ${narrow.matches && trace.count ? tablePanel(app) : nothing}
+      ${movesFirst ? nothing : resume} ${settled(moments)}
+      ${narrow.matches && (trace.count || takesVotes(app)) ? tablePanel(app) : nothing}
       ${derived(aboutOriginal)} ${movesFirst ? nothing : moves} ${trySettings(app)}
       ${isExercise(app) ? nothing : workbench}
       ${notation(app)}
@@ -131,6 +133,8 @@ export function scrollToTop(added: Element | undefined): void {
 }
 
 export function defaultHeading(app: App, isNew: boolean): { title: string; about: string } {
+  const answer = soleAnswer(app);
+  if (answer) return { title: answer.question, about: answer.givens };
   if (isExercise(app)) return { title: "An exercise", about: INVITATION };
   const hasLog = app.run.state.describe?.hasLog;
   if (isNew)
@@ -162,11 +166,13 @@ function trySettings(app: SettingsApp): TemplateResult | typeof nothing {
 
 function trail(app: SettingsApp, isOwn: boolean): string {
   const { open } = app.run.state;
-  if (!open && isSearchAlone(app)) return "A search";
+  if (!open && isSearchAlone(app)) return soleAnswer(app) ? "A question" : "A search";
   if (isExercise(app)) return "Exercise";
   if (isOwn) return "Your run";
   if (!app.counterexamples.askedFrom) return open ? `Scenario ${open}` : "A shared run";
-  return open ? `Scenario ${open} from the library` : "A counterexample";
+  if (open) return `Scenario ${open} from the library`;
+  const isExample = app.run.state.branch === 0 && worstViolation(app.run.state.trace) < 0;
+  return isExample ? "An example" : "A counterexample";
 }
 
 /** The buttons that undo and share changes. They stay in sight while the text scrolls. */

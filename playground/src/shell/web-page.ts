@@ -14,6 +14,7 @@ import { accountOf, withQuotes } from "../model/trace-account";
 import { hasSearch } from "../panels/search-results";
 import { describeSettings } from "../panels/settings-answer";
 import type { SettingsApp } from "../panels/settings-form";
+import { soleAnswer } from "../panels/vote-answer";
 import { inCourse, type Place, place } from "../state/course";
 import { ExternalRun } from "../state/external-run";
 import { ANY_LAYOUT } from "../state/question";
@@ -74,10 +75,13 @@ async function runPage(app: SettingsApp, fragment: string): Promise<WebPage> {
   const untitled = defaultHeading(app, false);
   const lead = (about || untitled.about).split("\n");
   const { paragraphs, steps } = plainAccount(app);
+  const answer = soleAnswer(app);
+  const search = hasSearch(app) ? REPEATS_SEARCH : "";
+  const result = answer ? `${answer.headline} ${answer.outlook}`.trim() : search;
   return {
     fragment,
     title: title || untitled.title,
-    explanation: [...lead, ...paragraphs, hasSearch(app) ? REPEATS_SEARCH : ""],
+    explanation: [...lead, ...paragraphs, result],
     steps,
     picture: trace.count ? svgFile(await app.core.svg("", "The run over time", "")) : undefined,
   };
