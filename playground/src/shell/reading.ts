@@ -171,7 +171,8 @@ function trail(app: SettingsApp, isOwn: boolean): string {
   if (isOwn) return "Your run";
   if (!app.counterexamples.askedFrom) return open ? `Scenario ${open}` : "A shared run";
   if (open) return `Scenario ${open} from the library`;
-  const isExample = app.run.state.branch === 0 && worstViolation(app.run.state.trace) < 0;
+  const { branch, account } = app.run.state;
+  const isExample = branch === 0 && account?.outcome.violated === false;
   return isExample ? "An example" : "A counterexample";
 }
 
