@@ -6,7 +6,7 @@ import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { columnsOf } from "../cluster/columns";
 import { logKey, logTable } from "../cluster/log-table";
-import type { Snapshot } from "../engine/frame";
+import type { FrameNode, Snapshot } from "../engine/frame";
 import { Snapshots } from "../engine/snapshots";
 import { withColouredLog } from "../model/run-cluster";
 import type { Trace } from "../model/trace";
@@ -31,8 +31,10 @@ export function logBoard(app: App): TemplateResult {
 
 function table(app: App, snapshot: Snapshot): TemplateResult {
   const { layout, hidden } = app.run.state;
+  // Any other node may keep no log, or a trace may not show it, so an empty row would mislead.
+  const hasKnownLog = (node: FrameNode) => node.summary || node.log.length > 0;
   const servers = snapshot.nodes
-    .filter((node, n) => !node.upper && !hidden.includes(n))
+    .filter((node, n) => hasKnownLog(node) && !hidden.includes(n))
     .map((node) => withColouredLog(node, layout!));
   const columns = columnsOf(servers.map(({ log }) => log));
   const newest = columns.at(-1)?.last ?? 0;

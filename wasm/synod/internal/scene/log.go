@@ -15,7 +15,7 @@ type logEntry struct {
 	votes    check.Set   // on the proposer, the nodes that are known to have accepted the value
 	value    trace.Value // 0 if the cell is empty, or if it is chosen and the value is unknown
 	proposer trace.Node  // the node that started the ballot
-	position int         // the number of records after which the node first held the entry so
+	position int         // the number of records after which the node accepted or learned it
 	chosen   bool
 	executed bool
 	lost     lossKind // set if a damaged disk has lost the value
