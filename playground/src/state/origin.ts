@@ -88,8 +88,11 @@ export function trustedHeading(
     return library[0]?.text === "" && proseOf(text, "cites")
       ? { ...written, about: "" }
       : written;
-  if (!isControl && hasParser() && stepsOf(text).join() === stepsOf(original.text).join())
-    return { ...written, fromLibrary: true };
+  if (!isControl && hasParser() && stepsOf(text).join() === stepsOf(original.text).join()) {
+    // Without the library's title or citations, the steps are the author's, and need an account.
+    const isAuthors = written.title !== original.title && !proseOf(text, "cites");
+    return isAuthors ? written : { ...written, fromLibrary: true };
+  }
   const inherited = proseOf(original.text || text, "about");
   const isOwn = (sentence: string) => !sentence.trim() || !inherited.includes(sentence);
   const own = written.about.split(/(?<=\.) /).filter(isOwn);

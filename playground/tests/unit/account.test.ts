@@ -210,3 +210,10 @@ test("after an edit, the playhead shows its effect", () => {
   assert.equal(land(`${text}crash A1\n`)[1], Kind.Crash);
   assert.equal(land(text.replace("P2 proposes", "crash P1\nP2 proposes"))[1], Kind.Crash);
 });
+
+test("a run with its own heading is the author's, even if the library has the same steps", () => {
+  const { text } = library.find((e) => e.id === "X-25")!;
+  assert.ok(headingOf(text).fromLibrary);
+  const own = `title My question\n${text.replace(/^(title|about|cites) .*\n/gm, "")}`;
+  assert.deepEqual(headingOf(own), { title: "My question", about: "" });
+});
