@@ -50,7 +50,7 @@ type Account struct {
 	Captions []Caption // likewise
 
 	Ending  []Fact // the state at the end
-	Details []Fact // more about the end, for a reader who has no picture
+	Details []Fact // results and unanswered commands, for a reader who has no picture
 
 	// Failure is the violation that says best what went wrong. It is nil if the run is safe.
 	Failure *Fact

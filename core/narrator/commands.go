@@ -135,10 +135,15 @@ func (n *narrator) tellRepeatedRequest(i int) {
 func (n *narrator) tellReply(i int) {
 	r := &n.records[i]
 	c := n.command(r.Value)
-	isRoutine := n.hasLog && (c.answered != 0 || !(c.isNotable || n.run.IsRead(r.Value)))
+	isRepeat := c.answered != 0
 	c.answered = c.answered.With(r.Node)
 	switch {
-	case isRoutine:
+	case n.hasLog && isRepeat:
+	case n.hasLog && !c.isNotable && !n.run.IsRead(r.Value):
+		// A line would split up the uncontested slots. A short run may still turn on the result.
+		if r.VValue != 0 && len(n.Details) < maxListed {
+			n.Details = append(n.Details, n.fact(GetsResult, i))
+		}
 	case r.VValue != 0:
 		n.add(i, n.fact(GetsResult, i))
 	default:

@@ -474,6 +474,14 @@ func TestOnlyTheFirstCopyOfAChangeOfMembersIsInTheLog(t *testing.T) {
 	require.Equal(t, []check.Set{r.nodes("S1 S2 S4"), 0, 0, 0}, changes)
 }
 
+func TestResultOfAnUncontestedCommandIsADetailUnlessItIsARead(t *testing.T) {
+	r := tell(t, "protocol multi-paxos\nservers S1..S3\nclients C1\nmachine kv\nS1 leads\n"+
+		"C1 sends put(x,1)\nrun 50ms\nC1 sends get(x)\n")
+	require.Equal(t, "get(x)", r.run.Log.Names.Text(r.fact(GetsResult).Value))
+	require.Equal(t, GetsResult, r.Details[0].Kind)
+	require.Equal(t, "put(x,1)", r.run.Log.Names.Text(r.Details[0].Value))
+}
+
 const calmLog = "protocol multi-paxos\nservers S1..S3\nclients C1\nS1 leads\nC1 sends m to S1 every 1ms\n"
 
 func TestUncontestedSlotsShareOneLine(t *testing.T) {
