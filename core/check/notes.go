@@ -5,7 +5,7 @@ import "github.com/synodlab/synod/core/trace"
 // noOpCommand is the text of a command that does nothing, with which a leader fills gaps in the log
 // (B-26). It needs no proposer, and may be chosen and executed any number of times. Value 0 is
 // treated in the same way.
-const noOpCommand = "no-op"
+const noOpCommand = trace.NoOp
 
 func (j *Judge) isNoOp(v trace.Value) bool {
 	return v == 0 || string(j.traceLog.Names.Bytes(v)) == noOpCommand

@@ -89,6 +89,9 @@ func (n *narrator) isDeliberateLoss(r *trace.Record) bool {
 // every` can match each heartbeat of a long run.
 func (n *narrator) isWithinQuota(r *trace.Record) bool {
 	n.messagesByLine[r.Line]++
+	if n.isByHand(r.Line) {
+		return n.messagesByLine[r.Line] == 1 // the others are resends of the one that was clicked
+	}
 	return n.isSingleValue || n.messagesByLine[r.Line] <= maxMessagesPerLine
 }
 
@@ -197,7 +200,7 @@ func (n *narrator) sides() (parted check.Set, sides []Fact) {
 	return parted, sides
 }
 
-// mergeLosses turns consecutive losses into one line, and likewise further copies of one message.
+// mergeLosses turns consecutive losses into one line, and likewise equal duplicates or delays.
 func (n *narrator) mergeLosses() {
 	merged := n.Lines[:0]
 	for rest := n.Lines; len(rest) > 0; {
@@ -222,7 +225,7 @@ func (n *narrator) isSameMishap(a, b *Line) bool {
 		return false
 	}
 	x, y := &n.records[a.Event], &n.records[b.Event]
-	isCopy := x.Kind == trace.Duplicate && x.From == y.From && x.To == y.To &&
+	isCopy := x.Type != 0 && x.Note == y.Note && x.From == y.From && x.To == y.To &&
 		n.label(a.Event) == n.label(b.Event)
 	return x.Kind == y.Kind && (x.Kind == trace.Lose || isCopy)
 }

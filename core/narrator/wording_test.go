@@ -78,6 +78,18 @@ Node 2 crashes.
 Node 2 restarts from its disk, with its promise for ballot 2 and its vote for tea in ballot 1.`, r.words())
 }
 
+func TestWordsOfAMessageThatAVisitorDelays(t *testing.T) {
+	const opening = "protocol multi-paxos\nservers S1..S3\nclients You\nnetwork delay 10ms\nuntil 300ms\n" +
+		"S1 leads\nat 100ms You sends long-tea to S1\n"
+	const text = opening + "at 115ms hold every accept S1 -> S2 until 290ms\nat 120ms You sends milk to S1\n"
+	r := tellCase(t, text, parse(t, text), 0, Options{
+		FirstAction: uint32(strings.Count(opening, "\n") + 1),
+		Shorten:     func(value string) string { return strings.TrimPrefix(value, "long-") },
+	})
+	require.Contains(t, r.words(), "“accept tea” from S1 to S2 is held back.")
+	require.Equal(t, 1, strings.Count(r.words(), "held back"), r.words())
+}
+
 func TestLongListsCountTheRest(t *testing.T) {
 	var entries []Entry
 	for _, slot := range []int64{12, 1, 2, 3, 5, 6, 8, 9, 10, 11} {

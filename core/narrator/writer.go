@@ -206,6 +206,7 @@ func numberOf(count int) number {
 	return plural
 }
 
+//go:noinline
 func (w *writer) parts(parts []Fact) (phrases []string) {
 	for i := range parts {
 		phrases = append(phrases, w.phrase(&parts[i]))
@@ -358,6 +359,11 @@ func (a *Account) label(i int) string {
 	if cause := int(a.log.Records[i].Cause) - 1; a.log.Records[i].Kind != trace.Send && cause >= 0 &&
 		a.log.Records[cause].Kind == trace.Send {
 		i = cause
+	}
+	// Where values are shortened, the picture shows no ballots or slots on messages either.
+	if r := &a.log.Records[i]; a.options.Shorten != nil && r.Type != 0 {
+		text := a.log.Kinds[r.Type-1] + " " + a.options.Shorten(a.log.Names.Text(r.Value))
+		return "“" + strings.TrimSpace(text) + "”"
 	}
 	return string(diagram.AppendLabel(nil, a.options.Shown, a.options.Words, i))
 }
