@@ -62,7 +62,7 @@ func (s *Search) answerOf(q *voteQuestion) Answer {
 		if q.last == nil {
 			a.Headline = "No, not with the ballots and values that the bounds allow."
 		}
-		a.Reasons = cluster.DescribeObstacle(&q.answer.Obstacle)
+		a.Reasons = cluster.DescribeObstacle(q.answer.Obstacle)
 	default:
 		a.Headline = "Unknown."
 		a.Reasons = []Passage{{Text: votes.LimitText}}

@@ -18,9 +18,11 @@ func (v Verdict) String() string { return [...]string{"unknown", "reachable", "u
 // Answer is the answer to a question about last votes.
 type Answer struct {
 	Verdict  Verdict
-	Run      []Ballot // if the votes are reachable: a short run that ends with them
-	Obstacle Obstacle // if they are unreachable: the reason
+	Run      []Ballot  // if the votes are reachable: a short run that ends with them
+	Obstacle *Obstacle // if they are unreachable: the reason
 }
+
+func unreachable(o *Obstacle) Answer { return Answer{Verdict: Unreachable, Obstacle: o} }
 
 // Pattern describes the last votes that a question allows for one acceptor.
 type Pattern struct {
@@ -72,7 +74,7 @@ func (s *Solver) Solve(patterns []Pattern) Answer {
 		case p.count() == 1:
 			last[a] = p.vote(0)
 		default:
-			return Answer{Verdict: Unreachable, Obstacle: Obstacle{Kind: OutOfBounds, Holders: 1 << a}}
+			return unreachable(&Obstacle{Kind: OutOfBounds, Holders: 1 << a})
 		}
 		if p := &patterns[a]; !p.None && len(p.Values) == 1 && !slices.Contains(values, p.Values[0]) {
 			values = append(values, p.Values[0])
@@ -80,8 +82,8 @@ func (s *Solver) Solve(patterns []Pattern) Answer {
 	}
 
 	// This needs no ballots, so it spares the attempts to fill them in.
-	if len(values) > s.topSize() && s.findObstacle(last).Kind == 0 {
-		return Answer{Verdict: Unreachable, Obstacle: Obstacle{Kind: TooManyValues, Values: values}}
+	if len(values) > s.topSize() && s.findObstacle(last) == nil {
+		return unreachable(&Obstacle{Kind: TooManyValues, Values: values})
 	}
 	return s.fillIn(patterns, last, open)
 }
@@ -104,7 +106,7 @@ func (s *Solver) fillIn(patterns []Pattern, last []Vote, open Set) Answer {
 			return answer
 		}
 	}
-	return Answer{Verdict: Unreachable, Obstacle: Obstacle{Kind: NoMatch}}
+	return unreachable(&Obstacle{Kind: NoMatch})
 }
 
 // solve says whether a run can end with the last votes, whatever the open acceptors end with.
@@ -114,8 +116,8 @@ func (s *Solver) solve(last []Vote, open Set) Answer {
 	}
 	// Looking for an obstacle costs about as much as visiting ten tops.
 	s.Steps += 10
-	if o := s.findObstacle(last); o.Kind != 0 {
-		return Answer{Verdict: Unreachable, Obstacle: o}
+	if o := s.findObstacle(last); o != nil {
+		return unreachable(o)
 	}
 
 	x := s.newSearch(last, open)
@@ -125,5 +127,5 @@ func (s *Solver) solve(last []Vote, open Set) Answer {
 	case s.isExhausted():
 		return Answer{}
 	}
-	return Answer{Verdict: Unreachable, Obstacle: s.lackOfRoom(x.shown)}
+	return unreachable(s.lackOfRoom(x.shown))
 }

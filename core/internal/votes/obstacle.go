@@ -8,7 +8,7 @@ type ObstacleKind uint8
 // The kinds of obstacles, from the easiest to check.
 const (
 	// OutOfBounds: the question's bounds allow no such vote of the Holders.
-	OutOfBounds ObstacleKind = iota + 1
+	OutOfBounds ObstacleKind = iota
 	// SharedBallot: the Holders have voted for different Values in ballot From.
 	SharedBallot
 	// Forced: every quorum includes one of the Holders of the consecutive ballots From to To. Every
@@ -48,13 +48,13 @@ type Forcing struct {
 // maxListedQuorums is the number of majorities among five acceptors.
 const maxListedQuorums = 10
 
-// findObstacle looks for a reason against the votes that takes no search. If it finds none, the
-// Kind is 0, and the votes are reachable if enough numbers lie between their ballots.
-func (c *Cluster) findObstacle(last []Vote) Obstacle {
+// findObstacle looks for a reason against the votes that takes no search. If it finds none, it
+// returns nil, and the votes are reachable if enough numbers lie between their ballots.
+func (c *Cluster) findObstacle(last []Vote) *Obstacle {
 	shown := shownBallots(last)
 	for i := 1; i < len(shown); i++ {
 		if pair := shown[i-1 : i+1]; pair[0].Ballot == pair[1].Ballot {
-			return Obstacle{
+			return &Obstacle{
 				Kind:    SharedBallot,
 				Holders: holdersOf(pair),
 				From:    pair[0].Ballot,
@@ -63,17 +63,17 @@ func (c *Cluster) findObstacle(last []Vote) Obstacle {
 		}
 	}
 
-	if o := c.findForcedValues(shown); o.Kind != 0 {
+	if o := c.findForcedValues(shown); o != nil {
 		return o
 	}
 	if values := valuesOf(shown); len(values) > c.topSize() {
-		return Obstacle{Kind: TooManyValues, Values: values}
+		return &Obstacle{Kind: TooManyValues, Values: values}
 	}
 	return c.findCrowdedBallots(shown)
 }
 
 // findForcedValues looks for an obstacle of the kind Forced.
-func (c *Cluster) findForcedValues(shown []shownBallot) Obstacle {
+func (c *Cluster) findForcedValues(shown []shownBallot) *Obstacle {
 	for v, victim := range shown {
 		for to := v - 1; to >= 0; to-- {
 			from := c.startOfTop(shown[:to+1])
@@ -94,7 +94,7 @@ func (c *Cluster) findForcedValues(shown []shownBallot) Obstacle {
 			return o
 		}
 	}
-	return Obstacle{}
+	return nil
 }
 
 // findCrowdedBallots looks for an obstacle of the kind Crowded, among as few ballots as possible.
@@ -103,7 +103,7 @@ func (c *Cluster) findForcedValues(shown []shownBallot) Obstacle {
 // those ballots suffice for all of them, one is brought in later, by a quorum that reports no vote
 // from those ballots on. Take the last such quorum. It avoids the ballots' holders, and for each of
 // the other values, the acceptor whose vote keeps that value alive.
-func (c *Cluster) findCrowdedBallots(shown []shownBallot) Obstacle {
+func (c *Cluster) findCrowdedBallots(shown []shownBallot) *Obstacle {
 	for size := 1; size < len(shown); size++ {
 		for from := range len(shown) - size {
 			window := shown[from : from+size]
@@ -118,11 +118,11 @@ func (c *Cluster) findCrowdedBallots(shown []shownBallot) Obstacle {
 			}
 		}
 	}
-	return Obstacle{}
+	return nil
 }
 
 // lackOfRoom explains votes that the search has found unreachable, although findObstacle has not.
-func (c *Cluster) lackOfRoom(shown []shownBallot) Obstacle {
+func (c *Cluster) lackOfRoom(shown []shownBallot) *Obstacle {
 	for v, victim := range shown {
 		from := c.startOfTop(shown[:v])
 		if from >= 0 && !slices.Contains(valuesOf(shown[from:v]), victim.Value) {
@@ -135,8 +135,8 @@ func (c *Cluster) lackOfRoom(shown []shownBallot) Obstacle {
 	panic("votes: the search has missed the run without hidden ballots")
 }
 
-func obstacleOf(kind ObstacleKind, window []shownBallot) Obstacle {
-	return Obstacle{
+func obstacleOf(kind ObstacleKind, window []shownBallot) *Obstacle {
+	return &Obstacle{
 		Kind:    kind,
 		Holders: holdersOf(window),
 		From:    window[0].Ballot,

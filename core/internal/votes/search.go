@@ -30,28 +30,27 @@ type top struct {
 	values    [MaxAcceptors]valueID
 }
 
-// after returns the top after some acceptors have voted in a higher ballot.
-func (t *top) after(voters Set, value valueID, capacity int) (next top) {
-	add := func(acceptor uint8, value valueID) {
-		if int(next.size) < capacity {
-			next.acceptors[next.size] = acceptor
-			next.values[next.size] = value
-			next.size++
-			next.members |= 1 << acceptor
-			next.held |= 1 << value
+// follow fills an empty top with the one after some acceptors have voted in a higher ballot. It
+// takes most of a search's time, and so calls nothing.
+func (t *top) follow(before *top, voters Set, value valueID, capacity uint8) {
+	for a := uint8(0); voters>>a != 0 && t.size < capacity; a++ {
+		if voters>>a&1 == 1 {
+			t.acceptors[t.size] = a
+			t.values[t.size] = value
+			t.size++
 		}
 	}
-	for a := uint8(0); voters>>a != 0; a++ {
-		if voters.Has(int(a)) {
-			add(a, value)
+	for i := uint8(0); i < before.size && t.size < capacity; i++ {
+		if a := before.acceptors[i]; voters>>a&1 == 0 {
+			t.acceptors[t.size] = a
+			t.values[t.size] = before.values[i]
+			t.size++
 		}
 	}
 	for i := range t.size {
-		if !voters.Has(int(t.acceptors[i])) {
-			add(t.acceptors[i], t.values[i])
-		}
+		t.members |= 1 << t.acceptors[i]
+		t.held |= 1 << t.values[i]
 	}
-	return next
 }
 
 // valueSet is a set of valueIDs.
@@ -84,6 +83,7 @@ type search struct {
 	// wanted, unless it is empty, is a value that a late vote must have put into the top at the end.
 	wanted valueSet
 
+	capacity    uint8              // the size of a full top
 	shownValues []valueID          // for each shown ballot, its value
 	needed      []valueSet         // for each index into shown, the values from there on
 	steps       []step             // in the order of their number of hidden ballots
@@ -93,6 +93,7 @@ type search struct {
 func (s *Solver) newSearch(last []Vote, open Set) *search {
 	x := &search{Solver: s, last: last, open: open, shown: shownBallots(last)}
 	x.values = valuesOf(x.shown)
+	x.capacity = uint8(s.topSize())
 	x.lowest = map[position]int64{}
 	x.needed = make([]valueSet, len(x.shown)+1)
 	for i, b := range x.shown {
@@ -108,7 +109,7 @@ func (s *Solver) newSearch(last []Vote, open Set) *search {
 // run reports whether there is a run. If so, its last step is the last of x.steps. A false result
 // means nothing if the solver is exhausted.
 func (x *search) run() bool {
-	if x.visit(step{previous: -1}) {
+	if x.visit(&step{previous: -1}) {
 		return true
 	}
 	for i := 0; i < len(x.steps) && !x.isExhausted(); i++ {
@@ -121,9 +122,9 @@ func (x *search) run() bool {
 
 // visit records a step, and continues with the remaining shown ballots. It reports whether that
 // has led to the end.
-func (x *search) visit(s step) bool {
+func (x *search) visit(s *step) bool {
 	// A value that is missing from a full top can never be proposed again.
-	if int(s.size) == x.topSize() && x.stillNeeded(&s.position)&^s.held != 0 {
+	if s.size == x.capacity && x.stillNeeded(&s.position)&^s.held != 0 {
 		return false
 	}
 	// An earlier visit had no more hidden ballots, and had at least as many numbers left.
@@ -133,7 +134,7 @@ func (x *search) visit(s step) bool {
 
 	x.Steps++
 	x.lowest[s.position] = s.ballot
-	x.steps = append(x.steps, s)
+	x.steps = append(x.steps, *s)
 	if int(s.numShown) == len(x.shown) {
 		return x.wanted == 0 || s.held.has(lateValue)
 	}
@@ -212,10 +213,14 @@ func (x *search) hasEarlierTwin(a int, inTop Set, ballot int64) bool {
 	if inTop.Has(a) {
 		return false
 	}
+
+	isDone := !x.votesAbove(a, ballot)
 	for b := range a {
+		if inTop.Has(b) {
+			continue
+		}
 		areAlike := x.last[a] == x.last[b] && x.open.Has(a) == x.open.Has(b)
-		areDone := !x.votesAbove(a, ballot) && !x.votesAbove(b, ballot)
-		if !inTop.Has(b) && (areAlike || areDone) {
+		if areAlike || (isDone && !x.votesAbove(b, ballot)) {
 			return true
 		}
 	}
@@ -233,7 +238,7 @@ func (x *search) mayVoteLate(a int, t *top) bool {
 func (x *search) tryBallot(i int, ballot int64, value valueID, voters Set) bool {
 	from := &x.steps[i]
 	next := step{value: value, voters: voters, previous: int32(i), ballot: ballot}
-	next.top = from.after(voters, value, x.topSize())
+	next.follow(&from.top, voters, value, x.capacity)
 	next.numShown = from.numShown
 	if ballot == x.shown[from.numShown].Ballot {
 		next.numShown++
@@ -243,7 +248,7 @@ func (x *search) tryBallot(i int, ballot int64, value valueID, voters Set) bool 
 	if from.held.has(lateValue) && !next.held.has(lateValue) {
 		return false
 	}
-	return x.visit(next)
+	return x.visit(&next)
 }
 
 // path returns the steps of the run that the search has found.

@@ -126,7 +126,7 @@ func TestUnreachableVotesHaveAReason(t *testing.T) {
 		last := parse(text)
 		s := majorities(len(last))
 		answer := s.Solve(exactly(last))
-		require.Equal(t, Answer{Verdict: Unreachable, Obstacle: want}, answer, text)
+		require.Equal(t, Answer{Verdict: Unreachable, Obstacle: &want}, answer, text)
 
 		// The words name every value that the obstacle is about.
 		words := strings.FieldsFunc(fmt.Sprint(s.DescribeObstacle(&want)), func(r rune) bool {

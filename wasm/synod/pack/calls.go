@@ -8,6 +8,7 @@ var noInlinePackages = []string{
 	modulePrefix + "core/diagram", modulePrefix + "core/check", modulePrefix + "core/protocols",
 	modulePrefix + "core/kv", modulePrefix + "wasm/synod", modulePrefix + "playground/lessons",
 	modulePrefix + "wasm/synod/internal/scene", modulePrefix + "core/invariant",
+	modulePrefix + "core/internal/votes",
 	"github.com/tidwall/btree", "slices", "strconv", "strings",
 }
 
