@@ -41,7 +41,7 @@
 // # Progress
 //
 // A manually scheduled run ends by keeping some servers running. If the model says that they
-// must make progress (see core/docs/guarantees.md), they must answer a write and a read. With
+// must make progress (see core/docs/testing.md), they must answer a write and a read. With
 // [Shape.Progress], the run is repeated for every such set.
 //
 // # Limits

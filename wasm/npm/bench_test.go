@@ -18,7 +18,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// These benchmarks print the figures in native/docs/benchmarks.md.
+// These benchmarks print the figures in native/docs/benchmarks.md and native/bench/README.md.
 
 const samples = 9
 

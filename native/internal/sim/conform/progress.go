@@ -8,7 +8,7 @@ import (
 )
 
 // This file states when a set of running, connected nodes must make progress. It is the statement
-// in core/docs/guarantees.md, evaluated on the state of the model rather than by a replica.
+// in core/docs/testing.md, evaluated on the state of the model rather than by a replica.
 //
 // To decide whether a replica can recover a slot, take the running nodes that have not lost
 // their vote in that slot. If the replica has lost its own vote, add it anyway, provided that a
