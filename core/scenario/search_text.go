@@ -237,8 +237,10 @@ func (s *Search) summaryText() string {
 		return "inconclusive: `" + syntax.UnknownSearchBound(s.Explore) + "` is not a bound of this protocol, so it was searched as two more values (if they are values, list the number first)"
 	case s.Complete() && s.Unknown() != "":
 		return s.unknownText()
-	case s.Complete() && s.purpose == forVotes && s.Explore.Votes != nil:
+	case s.Complete() && s.askedVotes != nil && s.purpose == forVotes:
 		return "no run ends with these votes"
+	case s.Complete() && s.askedVotes != nil:
+		return "no run ends with the " + s.Bounds()
 	case s.Complete() && len(s.reachabilityClaims) > 0:
 		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete() && len(s.modelConfig.Goals) == 0:

@@ -104,9 +104,13 @@ func (s *Search) answerOfStateSearch() Answer {
 		a.Verdict = votes.Unreachable
 		a.Headline = "No, not within the bounds of the search."
 	}
-	a.Reasons = []Passage{{
-		Text: "With these settings the votes alone do not decide, so a search tries every order of events. " + result,
-	}}
+
+	// A link may show the answer without the scenario, so the answer names any broken rule.
+	why := "With these settings the votes alone do not decide"
+	if s.mistake != nil {
+		why = "The option `" + s.mistake.Option + "` breaks a rule"
+	}
+	a.Reasons = []Passage{{Text: why + ", so a search tries every order of events. " + result}}
 	return a
 }
 

@@ -139,6 +139,7 @@ func TestBrokenRuleReachesVotesThatPaxosCannot(t *testing.T) {
 	require.True(t, v.Passed, expectationDetails(v))
 	answer := v.Controls[0].Searches[0].Answers()[0]
 	require.Equal(t, votes.Reachable, answer.Verdict)
+	require.Contains(t, answer.Reasons[0].Text, "adopt=none")
 	require.True(t, runSearch(t, answer.Way).Passed, answer.Way)
 }
 

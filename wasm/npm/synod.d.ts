@@ -286,4 +286,19 @@ export interface Exploration {
   counterexample: string;
   violations: { check: string; shortest: number; states: number; counterexample: string }[];
   reached: { text: string; shortest: number; states: number; way: string }[];
+  /** The questions about the acceptors' last votes, such as that of an `explore votes` line. */
+  answers: {
+    question: string;
+    givens: string;
+    /** One for each acceptor, unless the question leaves a vote open. No vote has the value "". */
+    votes: { ballot: number; value: string }[];
+    verdict: "reachable" | "unreachable" | "unknown";
+    headline: string;
+    reasons: { text: string; items: string[] }[];
+    /** Says which values can still be chosen, or is "". */
+    outlook: string;
+    outlookReasons: { text: string; items: string[] }[];
+    /** A scenario that ends with the votes, or "". */
+    way: string;
+  }[];
 }
