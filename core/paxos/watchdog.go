@@ -15,6 +15,9 @@ package paxos
 // patience to the election timeout, at which the watchdog does nothing.
 //
 // It also does nothing in a cluster with a witness, where one follower would decide alone.
+//
+// An election starts once no voter within reach hears the leader. If another voter fails together
+// with the leader, its last report counts for three quarters of the election timeout.
 type Watchdog struct {
 	replica *Replica
 

@@ -60,7 +60,8 @@
 // that starts in the past, or whose client reads too slowly, instead reads the history itself, in
 // batches and at its client's pace, until it has caught up with the hub. A watcher is always in
 // exactly one of these two modes and switches at an exact revision, so it neither misses nor
-// repeats events. The queued bytes are limited, both per client and in total.
+// repeats events. The queued bytes are limited, both per client and in total. A watcher counts as
+// too slow once 4 MiB of events are waiting for it.
 //
 // A node that has just started serves no watches until it has caught up. A watch without a start
 // revision first has the leader confirm that the node's state is current (see watchstart.go). A
@@ -97,8 +98,10 @@
 //     next endpoint. A call that has come back 16 times has no better endpoint, so it waits for the
 //     node to recover. The server recognizes it by its connection, request and deadline.
 //   - A stream stays if any of its watches would resume in history that is compacted, or may soon
-//     be (see resume.go). Its watches are silent until the node recovers. A node that cannot write
-//     its log and is behind may never recover, so it ends such streams too.
+//     be (see resume.go). The latter is the oldest tenth of the history that automatic compaction
+//     keeps. Its watches are silent until the node recovers. A node that cannot write its log and
+//     is behind may never recover, so it ends such streams too, and an idle watch may then get
+//     ErrCompacted.
 //   - Other clients may not retry, so their calls wait.
 //
 // A [Frontend] also asks Go clients with leases, or with a password and a watch that keeps coming
@@ -122,11 +125,25 @@
 //     startupwait.go). They also wait while there is no leader, unless they require one.
 //   - The rules above still apply, except that requiring a leader is no reason for a refusal while
 //     the node has one. The streams of other clients end with "not ready" instead of "no leader",
-//     so that they resume.
+//     because libraries such as jetcd resume a watch only after the former.
 //
-// Both kinds of waiting end after two minutes, and early if the node lacks space or cannot catch up
-// without an operator. A node without a leader completes its handshakes after at most 20 s, so that
-// tools can read its data, but it still holds the calls (see startup.go).
+// A Frontend also completes the handshake with a client whose HTTP/2 settings allow concurrent
+// streams, as HAProxy's do. etcd's Go client is redirected if its proxy has other nodes. A call
+// that requires a leader fails at once if there is none, or after 3 s if it was already waiting.
+// One connection may use half of the memory for waiting calls.
+//
+// Both kinds of waiting end after two minutes, or earlier in these cases (see startup.go). Unless
+// the node has caught up, it logs the reason at the level info.
+//
+//   - Both end at once if the node lacks disk space, cannot write, was removed, is a duplicate, has
+//     a wrong store, or was stopped by a rival.
+//   - A node without a leader completes its handshakes after 20 s, so that tools can read its data.
+//     It still holds the calls, so that they succeed even if the other machines boot much later.
+//   - It completes them after 2.5 s if another condition may need an operator, such as
+//     not_bootstrapped, not_joined or peer_refused.
+//
+// If a starting node keeps one of Synod's own commands waiting for 2 s, the command prints the
+// reason.
 //
 // # What etcd's Go client sees
 //

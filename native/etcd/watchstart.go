@@ -20,7 +20,7 @@ import (
 // Other clients may write at once, through any node, and the barrier often includes that write.
 // Their watches begin where the node was when the request arrived, as in etcd. If that state may
 // have been too old, they begin after the barrier, but before any write that this node has received
-// in the meantime.
+// in the meantime. An extra event is better than a missing one.
 
 const (
 	// maxOldEventAge is how long before a watch its first event may have been acknowledged.

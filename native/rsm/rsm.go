@@ -197,7 +197,8 @@ func (g *Group) Snapshot(ctx context.Context) error {
 //
 // A machine in memory first restores its own snapshot. If that fails, nothing is accepted, the
 // error is [ErrInvalid], and this node serves no clients until it restarts. If it only loses a
-// value, the state is accepted without that value.
+// value, the log names that value, and the state is accepted without it. A machine on disk skips
+// this trial, and this node keeps its database.
 //
 // The error is [ErrBusy] if a command was applied meanwhile. After [ErrUnknownOutcome], call it
 // again.

@@ -57,6 +57,11 @@ func (o *leaderOutageTracker) outageThreshold() paxos.Time {
 // updateLeaderlessTime accumulates the time during which this node knew of no working leader. This
 // includes the time until the leader's failure was detected, and any time for which this process
 // was frozen. It reports whether an outage has just ended.
+//
+// If the leader changes after a silence of one and a half heartbeat intervals, leases are extended
+// as if the followers had waited for their longest timeout, which is 1.5 s by default. If the old
+// leader returns within 0.75 s, which would have caused no election by that timeout, they may get
+// only the grace period that follows every outage.
 func (o *leaderOutageTracker) updateLeaderlessTime(leader paxos.NodeID,
 	ballot paxos.Ballot) (ended bool) {
 	now := o.loopTurn.Now

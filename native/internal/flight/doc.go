@@ -15,8 +15,9 @@
 // for more than three heartbeat intervals.
 //
 // Ten seconds after the last command or fault, a node writes only one mark a minute. When something
-// happens, it first writes the last few seconds from memory. Package events lists the notes with
-// which a node marks its idle time, its pauses and its configuration.
+// happens, it first writes the last five to ten seconds from memory. It checks its health
+// conditions twice a second. Package events lists the notes with which a node marks its idle time,
+// its pauses and its configuration.
 //
 // Nothing depends on these files, so only the marks are synced. The files survive a killed process,
 // but a power failure loses whatever the kernel had not written yet. An incomplete last entry is

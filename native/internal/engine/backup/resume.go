@@ -12,6 +12,19 @@ import (
 // cluster must begin above every number that an earlier one has handed out. A backup cannot know
 // those numbers, because the old cluster went on writing, and other restores may have followed. So
 // the number comes from a clock that counts faster than the cluster writes.
+//
+// The number does not follow the clock in these cases:
+//
+//   - The backup is ahead of the clock, because the clock is slow, or the cluster or an earlier
+//     restore went ahead of it. The cluster resumes 1,000,000,000 above the backup, plus up to a
+//     day of the clock's steps.
+//   - The clock is before 2020 or after 2162. The result is the same.
+//   - The minimum is at most 2⁴⁰, and the backup is less than twice that minimum behind the clock.
+//     The cluster resumes up to that minimum ahead of the clock. With 1,000,000,000, that is under
+//     three hours, and happens only within six hours of the restore that created the backup's
+//     cluster.
+//   - A larger minimum leads ahead of the clock. The cluster resumes as for a backup whose revision
+//     is higher by that minimum.
 
 const (
 	// clockEpoch is the start of 2020, in microseconds since 1970. It must never become later, or

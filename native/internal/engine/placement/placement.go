@@ -31,6 +31,9 @@
 // never one that is known to have a wrong state or a full or failing disk. After health, the
 // highest priority decides, and then the longest log.
 //
+// If all links lose packets, the leader's can seem worse by chance, so it may hand over now and
+// then. A fault that delays its pings evenly or seldom causes no hand-over.
+//
 // A leader may fill its links itself, as its successor would. It therefore waits 24 times as long
 // while it sends over 64 KiB a second, and over twice as much as when its links were last clear.
 // They are clear while it reaches a quorum over good links whose round trips exceed their normal

@@ -18,6 +18,15 @@
 // A node that cannot write its log stops voting, but keeps running (unwritable.go), and finds out
 // when a restart is safe (restart.go). Files of other clusters are set aside (foreign.go).
 //
+// A running node rereads its files in the background (scrub.go). The first full pass begins ten
+// seconds after the start, and another follows each repair.
+//
+// # Free space
+//
+// When the disk is nearly full, the leader lets fewer writes run at once, so that a burst leaves
+// the space for deleting. While a node sends a snapshot to a lagging peer, it keeps the log after
+// that snapshot, if it has space. The transfer resumes after an interruption of less than a minute.
+//
 // # Concurrency
 //
 // Only the event loop may use this package's types. Each component makes its system calls in a job

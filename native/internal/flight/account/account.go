@@ -25,6 +25,37 @@
 // The timeline (bands.go, layout.go, labels.go) and the replay of an election (elections.go) also
 // come from the result of the first step. The whole-node simulation checks all three against the
 // faults that it has caused.
+//
+// # Precision
+//
+// Times follow the clock of the lowest node that has a recording. The account corrects the other
+// clocks, and says so if one is off by 0.1 s or more. If a clock was set during the recording, it
+// says so, and trusts the newest setting.
+//
+// Heartbeats date a fault. The simulation checks that a time is right to within half of the
+// election timeout, plus a round trip and 0.7 s. It allows another 0.5 s for a pause or an
+// unwitnessed death, and the delay of a slow link. It requires every pause of over 1.1 s, and every
+// cut that lasts for 2.5 election timeouts and at least 2 s. It also requires every death that the
+// node's shutdown, its next start or a listening peer reveals.
+//
+// If all nodes die while they are idle, only their last marks date that. The accounts of `synod
+// play` have the exact times, because that command sees each process start and exit. They also say
+// what a step has done to a node's files.
+//
+// # What is left out
+//
+//   - A silent leader can be replaced after a far shorter silence. The line of the election then
+//     says for how long it had been silent, as its followers have measured. If they give up on it
+//     but elect nobody, as after a hiccup or with one broken link, the account says nothing of
+//     that.
+//   - The time without a working leader is given only if the nodes that have no recording could not
+//     have formed a quorum.
+//   - A health condition is listed once, with its duration and the number of its repetitions. One
+//     that ends within a second is left out, unless a process has it ten times. So is no_leader
+//     while the whole cluster is known to have no leader.
+//   - A few isolated slow commands are left out (slow.go).
+//   - If an account would exceed 30 lines, it folds repetitions, and sums up the least important
+//     events in one line. It keeps the longest outage and the critical conditions.
 package account
 
 import (

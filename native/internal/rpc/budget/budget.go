@@ -20,6 +20,10 @@
 // A client that reads slowly delays its own reads and watches, and several such clients can delay
 // large lists. When memory is short, the node closes heavy connections that read less than 64 KiB a
 // second for 2 s.
+//
+// One read may wait for each 8 KiB of the budget, and one connection may have half of those reads.
+// Unread responses to writes may take twice the budget, and those of one connection three quarters
+// of the budget.
 package budget
 
 import (
