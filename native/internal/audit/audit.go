@@ -17,6 +17,10 @@
 //     member-lead, member-keep: member
 //   - backup, when a download begins: revision
 //
+// While authentication is off, user is the name in the client's certificate, if it has one. address
+// is empty for a node's own actions, and is the proxy's if there is one. unconfirmed=true marks a
+// request that ended with an error, but may have taken effect.
+//
 // # Fields of the audit log
 //
 //   - v: The version of the format. Later releases may add fields and operations to it.

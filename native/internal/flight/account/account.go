@@ -56,6 +56,25 @@
 //   - A few isolated slow commands are left out (slow.go).
 //   - If an account would exceed 30 lines, it folds repetitions, and sums up the least important
 //     events in one line. It keeps the longest outage and the critical conditions.
+//
+// # Bands
+//
+// A terminal draws each kind of band with its own character:
+//
+//   - A dash is no band. The time between an idle node's marks counts as recorded.
+//   - "?" means that the recordings do not show this time.
+//   - "=" marks the leader. If only its peers show that, it is "seen to lead".
+//   - "X" marks a node that has died or shut down, and "P" one whose process exists but does not
+//     run.
+//   - "U" means that the named peers hear nothing from the node, and that no recorded death or
+//     pause explains that. It also marks the silence of a leader that was replaced before the
+//     election timeout.
+//   - "!" is a critical condition, and "w" a less severe one. One about the whole cluster, such as
+//     an alarm, is in the cluster's lane, which also repeats the leader's critical ones. One that
+//     names a peer is in that peer's lane.
+//   - "N" means no working leader, and "Q" no quorum. The moment of a planned hand-over is drawn as
+//     "w".
+//   - "S" marks slow commands.
 package account
 
 import (
