@@ -1,9 +1,9 @@
 // The outcomes that a group remembers: by the ID of each command for a minute, and by its
 // idempotency key for ten. They have a fixed budget.
 //
-// An outcome is also the mark that keeps its command from running again, so none is forgotten early.
-// Past the budget, a large one is replaced with an error instead. Digests do not cover outcomes, so
-// a replica that replaces them still agrees with one that keeps them all.
+// An outcome is also the mark that keeps its command from running again, so none is forgotten
+// early. Past the budget, a large one is replaced with an error instead. Digests do not cover
+// outcomes, so a replica that replaces them still agrees with one that keeps them all.
 
 import type { KeyUse } from "./backup";
 import { type Id, REMEMBER_MS } from "./entry";

@@ -151,7 +151,7 @@ export class State {
     this.attempt(() => this.machine.restore(saved!));
     if (!this.halted && !this.machine.version) this.code.noteRestoredJson(this.machine.savedSize);
     this.checked = { slot: 0, version: this.machine.version };
-    // A snapshot of package 0.13 may be far above the budget, and the next must not wait for as much log.
+    // A snapshot of package 0.13 may be far above the budget, which would delay the next one.
     this.snapshotBytes = saved!.length - (this.halted ? 0 : this.machine.memory.givenUp);
     const later = records.map((bytes) => ({ ...slotsOf(bytes)[0]!, bytes: bytes.slice() }));
     const base = later[0]?.slot ?? slot;
