@@ -28,7 +28,7 @@ func TestCompleteRoundSatisfiesAllApplicableChecks(t *testing.T) {
 	require.Equal(t, r.intern("red"), r.judge.votes.chosenValues[0].Value)
 	require.Equal(t, 5, r.judge.votes.chosenValues[0].Event)
 	require.Equal(t, "chosen", r.log.Names.Text(r.log.Records[5].Note))
-	require.Equal(t, []Choice{{Slot: noSlot, Ballot: 1, Value: r.intern("red"), Event: 5}},
+	require.Equal(t, []Choice{{Slot: noSlot, Ballot: 1, Value: r.intern("red"), Event: 5, Voters: SetOf(0, 1)}},
 		r.judge.Chosen())
 }
 

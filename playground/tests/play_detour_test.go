@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 // These tests leave the path that Play suggests, with another click, a reload or the Back button.
@@ -112,7 +113,7 @@ func TestLinkWithoutAResultTellsItsRecipientWhatTheSenderDid(t *testing.T) {
 	require.Equal(t, "Stop the leader", sender.text(".instruction h2"))
 
 	p := openPlay(t, smallPhone, eval[string](sender.tab, "location.hash"))
-	p.awaitText(".story", "S3 crashes.")
+	p.awaitText(".story", wordsOf(narrator.NodesCrash, "S3"))
 	p.requireInSight(".story, .next-step button")
 	require.NotContains(t, p.text(".instruction"), "Stop the leader")
 
@@ -124,7 +125,7 @@ func TestLinkWithoutAResultTellsItsRecipientWhatTheSenderDid(t *testing.T) {
 	p.wait(fmt.Sprint(playheadJS, " < ", midWriteMs+10))
 	p.awaitRole("S3", "stopped")
 	p.reloadPlay()
-	p.awaitText(".story", "S3 crashes.")
+	p.awaitText(".story", wordsOf(narrator.NodesCrash, "S3"))
 
 	p.tap(serverShape("S2"))
 	p.awaitText(".next-step", "Click the server with the crown.")
