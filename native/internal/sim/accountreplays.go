@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/election"
@@ -37,7 +38,10 @@ func (c claim) isDrawnTruly(n election.Node) bool {
 	case election.Stopped:
 		return c.wasSilent() && c.anyLife(id, func(l *processLife) bool { return l.to != foreverDuration })
 	case election.Silent:
-		return c.wasSilent()
+		// Followers with requests replace a leader after a shorter silence than wasSilent requires.
+		const shortestDoubt = 100 * time.Millisecond
+		return c.wasSilent() || c.isSilentLeader(id, interval{c.at, c.at + shortestDoubt}) ||
+			c.isSilentLeader(id, interval{c.at - shortestDoubt, c.at})
 	}
 	return true
 }
