@@ -103,6 +103,7 @@ type Status struct {
 	// writes.
 	Astray   uint64
 	Learner  bool     // this member does not vote
+	Replica  bool     // it is meant never to vote
 	NotReady bool     // this member has never held the cluster's state
 	Electing bool     // a new leader is expected soon, as during a hand-over
 	Errors   []string // problems to show to an operator, one line each

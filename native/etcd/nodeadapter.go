@@ -71,6 +71,7 @@ func (n nodeAdapter) Status() Status {
 		Errors:    s.Troubles,
 		Astray:    uint64(s.WrongStores),
 		Learner:   s.Founded() && !s.Votes,
+		Replica:   s.Replica,
 		NotReady:  !s.Ready || s.WrongStores.Has(s.Node),
 		Electing:  s.Electing,
 	}
@@ -86,6 +87,10 @@ func (n nodeAdapter) configuredMembers() (out []Member) {
 	for _, m := range s.Members {
 		if m.Witness || (m.Node == s.Node && s.Removed) {
 			continue // tools expect every listed member to serve a store
+		}
+		// Some clients use every URL in the list, even a learner's, and a replica may be far away.
+		if m.Replica && m.Node != s.Node {
+			m.ClientURLs = nil
 		}
 		out = append(out, Member{
 			ID:         uint64(m.Node),

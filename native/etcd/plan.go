@@ -42,7 +42,7 @@ func (n nodeAdapter) members() []Member {
 	for _, p := range plans {
 		m := n.announcedMember(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
-		case p.Kind == node.Witness:
+		case p.Kind == node.Witness, p.Kind == node.Replica:
 		case i < 0 && p.Kind == node.NewAddress: // the member has been removed
 		case i < 0:
 			all = append(all, m)

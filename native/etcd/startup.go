@@ -142,6 +142,10 @@ func (s *startup) reasonToEndSilence(leaderless time.Duration) string {
 	if leaderless >= maxSilenceWithoutLeader {
 		return "it has had no leader for " + maxSilenceWithoutLeader.String()
 	}
+	// The voters may be at a site that is lost, and its clients have no other node to go to.
+	if s.node.Status().Replica {
+		return "it is a replica without a leader"
+	}
 	return s.describeAnyOf(obstaclesWithoutLeader)
 }
 

@@ -353,6 +353,17 @@ func staleReadOn(conn *grpc.ClientConn) func(context.Context) error {
 	}
 }
 
+func TestReplicaWithoutALeaderSoonServesStaleReads(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		c.nodes[0].isReplica.Store(true)
+		c.nodes[0].restart(troubleNoLeader)
+		began := time.Now()
+		require.NoError(t, staleReadOn(c.plainClientWith(1, roundRobin))(t.Context()))
+		require.InDelta(t, (firstContactTime + unavailableAfter).Seconds(), time.Since(began).Seconds(),
+			monitorTick.Seconds())
+	})
+}
+
 func TestSilenceEndsAlthoughTheNodeDoesNotCatchUp(t *testing.T) {
 	const firstElection = firstContactTime + unavailableAfter
 	for _, test := range []struct {

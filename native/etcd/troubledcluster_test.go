@@ -66,6 +66,7 @@ type troubledNode struct {
 	writeErr    error        // the result of a write that has waited in vain
 	reads       atomic.Int64
 	statusCalls atomic.Int64
+	isReplica   atomic.Bool
 	updated     atomic.Pointer[chan struct{}] // closed when why changes
 	unavailable func() bool
 	hasRenewed  atomic.Bool
@@ -204,6 +205,7 @@ func (n *troubledNode) FollowEvents(ctx context.Context, notify func(*kv.Store),
 func (n *troubledNode) Status() Status {
 	n.statusCalls.Add(1)
 	s := n.memoryNode.Status()
+	s.Replica = n.isReplica.Load()
 	if n.has(troubleNoLeader) {
 		s.LeaderID = 0
 	}

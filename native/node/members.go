@@ -74,8 +74,9 @@ func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
 // planned node does not count toward any quorum. It becomes a voter only through a configuration
 // change, once its disk is connected.
 //
-// Its fields are Node, Kind, Addresses and Started. The node must announce one of Addresses
-// (host:port) as its own. Started is true once a planned learner has connected to a leader.
+// Its fields are Node, Kind, Addresses, Started and Disk. The node must announce one of Addresses
+// (host:port) as its own. Started is true once a planned learner has connected to a leader. Disk is
+// the ID of a replica's disk, in hexadecimal.
 type Plan = member.Plan
 
 // PlanKind is the type of a Plan.
@@ -88,6 +89,7 @@ const (
 	NewLearner = member.NewLearner // a member, even while down, until a Change promotes it
 	NewAddress = member.NewAddress // a voter is moving; ends when it uses the new address
 	Witness    = member.Witness    // the address is a URL; ends when the witness no longer votes
+	Replica    = member.Replica    // the leader has recorded a node with Config.Replica
 )
 
 // The errors of PlanMember and PlanAddress.

@@ -21,6 +21,7 @@ func TestSideFilesOfVersion1AreReadAndTheirDamageIsDetected(t *testing.T) {
 		{Revision: 9, Seen: 1_800_000_060}})
 	checkSideFile(t, "testdata/ALARM-1", slotRange{5, 9})
 	checkSideFile(t, "testdata/PROBATION-1", 90)
+	checkSideFile(t, "testdata/RECENCY-1", storage.Recency{UnixMilli: 1772460451000, Slot: 48})
 	checkSideFile(t, "testdata/RIVAL-1", storage.Rival{Node: 2, Cluster: "0700000000000000"})
 }
 

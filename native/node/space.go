@@ -128,6 +128,11 @@ func (n *Node) hasSpace(s *kv.Stats, putBytes int64) bool {
 
 // raiseNoSpaceAlarm raises the NOSPACE alarm, which makes all nodes refuse commands that add data.
 func (n *Node) raiseNoSpaceAlarm(ctx context.Context, used int64) {
+	// A replica may have less memory, or lag behind a compaction. It refuses only its own clients.
+	if n.engine.Status().Replica {
+		return
+	}
+
 	_, err := n.Do(ctx, quotaAlarmCommand(n.cfg.Node))
 	if err == nil {
 		return

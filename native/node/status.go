@@ -52,6 +52,8 @@ type Status struct {
 	Stalled, Full bool
 	// Removed is true if this node was removed from the cluster. It then serves no clients.
 	Removed bool
+	// Replica is true if this node has Config.Replica, and its number belongs to no voter.
+	Replica bool
 	// Term is the ballot round of the newest leader that this node has followed, the equivalent of
 	// a Raft term. It never decreases, even across restarts.
 	Term uint64
@@ -65,7 +67,8 @@ type Status struct {
 func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 
 // Member describes a voter of the newest configuration, or a learner, which is any other connected
-// disk of the cluster. Before bootstrap it describes a configured initial member. Its fields are:
+// disk of the cluster, or a replica that is away. Before bootstrap it describes a configured initial
+// member. Its fields are:
 //
 //	Node         its node number
 //	Name         its Config.Name; "" until it has announced one
@@ -80,6 +83,7 @@ func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 //	Witness      whether it is a witness, which has no store and serves no clients
 //	Note         why this node cannot use the witness, or ""
 //	Priority     its Config.Priority; 0 until it has announced one
+//	Replica      whether it is a learner with Config.Replica
 type Member = peer.Member
 
 // Status returns a copy of the node's current status. It never waits for the disk or the network.
@@ -115,6 +119,7 @@ func (n *Node) Status() Status {
 		Full:        s.Full,
 		Updated:     s.Updated,
 		Removed:     s.Removed,
+		Replica:     s.Replica,
 		Term:        s.Term,
 		Electing:    s.Electing,
 		Level:       s.Level,

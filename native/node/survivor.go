@@ -2,6 +2,7 @@ package node
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
@@ -27,6 +28,11 @@ type Survivor struct {
 	Partial  bool       // the disk has never held the whole state of its cluster
 	Damage   string     // the damage at which reading stopped, or ""
 	Store    *kv.Store
+
+	// Replica is true for the disk of a replica. Store then has every write that was acknowledged
+	// before CompleteAt on that machine's clock, unless CompleteAt is zero.
+	Replica    bool
+	CompleteAt time.Time
 }
 
 // ReadSurvivor reads the data directory of a stopped node without modifying it. The errors are
@@ -60,6 +66,9 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 		Partial:  s.Partial,
 		Damage:   s.Damage,
 		Store:    m.store,
+
+		Replica:    s.Replica,
+		CompleteAt: s.CompleteAt,
 	}, nil
 }
 

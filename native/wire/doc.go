@@ -104,6 +104,7 @@
 //	6    17 each  where the sender and its connected peers listen: node number (1), and IPv6
 //	              address or IPv4-mapped address (16)
 //	8    0        the sender holds no data, and stops serving if it meets a rival
+//	9    0        the sender is meant never to vote
 //
 // After the handshake, messages travel in frames:
 //

@@ -6,8 +6,8 @@
 // # Other small files
 //
 // Other packages name and specify the files below. The paths start at native/internal/engine,
-// unless they begin with "native". ALARM, HISTORY, ORIGIN, RESULTS, REVISION-TIMES, PROBATION and
-// RIVAL share a form with a checksum, which storage/facts.go specifies.
+// unless they begin with "native". ALARM, HISTORY, ORIGIN, RECENCY, RESULTS, REVISION-TIMES,
+// PROBATION and RIVAL share a form with a checksum, which storage/facts.go specifies.
 //
 //   - ADDRESSES (peer/addresses.go): The last known addresses, and the voter that a new disk may
 //     succeed.
@@ -15,6 +15,7 @@
 //     quota.
 //   - HISTORY (native/node/historyage.go): The ages of revisions, for automatic compaction.
 //   - ORIGIN (storage/origin.go): A digest of the state with which a group of package rsm began.
+//   - RECENCY (storage/recency.go): The time before which a replica has every acknowledged write.
 //   - RESULTS (peer/replay.go): A digest of the results of a machine of package rsm.
 //   - REVISION-TIMES (native/internal/revtime/encoding.go): When revisions were written.
 //   - PROBATION (storage/probation.go): The minutes for which a new cluster's only voter has

@@ -20,6 +20,8 @@ const (
 	Probation = "PROBATION"
 	// Quota marks a data directory whose quota counts the overhead of keys and versions.
 	Quota = "QUOTA"
+	// Recency holds the time before which a replica has every acknowledged write.
+	Recency = "RECENCY"
 	// Removals holds the removals of members that are not in the replicated state yet.
 	Removals = "REMOVALS"
 	// Restored is an empty file that marks a restored directory of the key-value store, until

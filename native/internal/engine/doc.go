@@ -215,6 +215,17 @@
 // announces in its handshake. Nodes share the addresses of their connected peers and of voters that
 // are down, and save them in the data directory.
 //
+// # Replicas
+//
+// A node with Config.Replica is a learner on purpose, and says so in its handshake. Package paxos
+// knows nothing of that, and its type Replica is unrelated. The leader refuses to give such a node a
+// vote, and records it among the plans, so that every node misses it while it is away. A node under
+// a voter's number never counts as a replica, whatever it says.
+//
+// Nothing waits for a replica. Its round trips do not size the window of commands, it blocks no
+// feature level, the log that is kept for it is bounded, and no node that has a leader catches up
+// from it. It measures its own lag with linearizable reads (request/recency.go).
+//
 // # Disks that lose data
 //
 // A vote is safe only as long as the voter's disk remembers it (B-11). Package storage finds and
@@ -284,8 +295,8 @@
 // A cluster may mix releases from 0.13 on, so that its nodes can be upgraded one at a time, and
 // a node can be downgraded on the same data directory. A feature that older nodes could not execute
 // requires a higher cluster feature level. The first command that needs the level raises it,
-// provided that all voters and all connected learners have announced support for it in their
-// handshakes. Otherwise the command fails with ErrOlderNode. Once the level is raised, a program
+// provided that all voters and all connected learners but replicas have announced support for it in
+// their handshakes. Otherwise the command fails with ErrOlderNode. Once the level is raised, a program
 // that does not support it is refused by its peers and cannot open the data directory. New frame
 // types need no feature level, because they are sent only to nodes whose handshakes announce a
 // frame revision that includes them. A cluster raises itself to the base level, which all peers

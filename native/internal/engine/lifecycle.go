@@ -159,6 +159,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.memberChanges.OnTransfer = l.onManualTransfer
 	l.leaderTransfers = request.NewTransfers(c, l.peers, &l.clients, l.pickNextLeader)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
+	l.recency = request.NewRecency(c, l.reads, l.storage)
 	l.firstSnapshot = &firstSnapshot{
 		cfg:         cfg,
 		replica:     c.Replica,
@@ -177,6 +178,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
 	l.statusReporter.Priority = l.leaderPolicy.Priority
 	l.statusReporter.Rivals = l.rivals
+	l.statusReporter.Recency = l.recency
 	l.lowSpace.ownHealth = l.statusReporter.HealthReport
 	l.traceEvents = status.NewEvents(cfg, l.currentTurn)
 	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)

@@ -66,6 +66,7 @@ type eventLoop struct {
 	memberChanges   *request.Changes
 	leaderTransfers *request.Transfers
 	readiness       *request.Readiness
+	recency         *request.Recency
 
 	statusReporter    *status.Reporter
 	traceEvents       *status.Events
@@ -74,6 +75,7 @@ type eventLoop struct {
 	writeRecordingJob base.Job // writes the file of Config.Record
 
 	timer                base.Timer
+	leaderSeenAt         paxos.Time // when a leader was last known, or else when the replica started
 	timerAt              paxos.Time
 	timerSetAt           paxos.Time   // when the last turn began, before which the timer cannot be late
 	nextTickAt           paxos.Time   // when the replica needs its next Tick
@@ -243,6 +245,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	levelRises := l.raiseToBaseLevel(now)
 
 	l.lowSpace.updateWriteRefusal()
+	l.recency.Work()
 
 	// Processing the output may unblock more requests, so repeat while it does. Newly chosen slots
 	// let the leader propose more commands, and a confirmed batch of reads lets the next batch
@@ -288,6 +291,9 @@ func (l *eventLoop) startBackgroundJobs() {
 
 		leader := r.LiveLeader()
 		leads := r.Role() == paxos.Leader
+		if leader != paxos.NoNode {
+			l.leaderSeenAt = l.currentTurn.Now
+		}
 		// The machine sees a stop as an outage, so it neither expires leases nor compacts history.
 		if l.rivals.Stopped() {
 			leader = paxos.NoNode
@@ -459,7 +465,9 @@ func (l *eventLoop) openNewReplica(g *paxos.Genesis) error {
 func (l *eventLoop) startReplica() {
 	l.bootstrap.Begin(l.storage.Genesis)
 	l.replica.Start(l.currentTurn.Now)
+	l.leaderSeenAt = l.currentTurn.Now
 	l.rivals.Load()
+	l.recency.Load()
 	l.proposals.NewClient()
 	l.storage.ClearRestored()
 	l.firstSnapshot.begin()
@@ -519,6 +527,7 @@ func (l *eventLoop) reportStatus() {
 		l.hashChecker.SaveResults(l.storage.Summarizer.Chosen(), l.applyQueue.Summary.Level)
 		l.lowSpace.broadcastSpaceStatus(all, l.leaderOutages.softStateRequestFlag())
 		l.storage.Snapshots.NoteConnections(l.peers.Connected())
+		l.storage.Snapshots.Replicas = l.peers.Replicas()
 		l.considerHandover(all)
 		l.memberRemovals.sendRemovalNotices()
 		l.requestNoops()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/peer"
@@ -47,7 +48,8 @@ func (n *Node) removeMember(ctx context.Context, c member.Change) (paxos.Governe
 		return paxos.Governed{}, err
 	}
 
-	if learns {
+	// The disk of a replica that is away may be unknown.
+	if learns && s.Members[i].Disk != (disk.ID{}) {
 		m := &s.Members[i]
 		r := member.NewRemoval(m.Node, paxos.DiskID(m.Disk), m.PeerAddress)
 		n.inbox.queueCall(func() { n.loop.memberRemovals.addPending(r, 0) })
@@ -133,6 +135,10 @@ func (n *Node) proposeRemoval(r member.Removal) {
 	all := member.ParsePlans(s.Memo)
 	removals := member.ParseRemovals(s.Memo)
 	if voters, _ := votersAndMembers(&s); !voters.Has(r.Node) && !r.In(removals) {
+		// The leader records a running replica again for as long as its disk is not excluded.
+		if all[r.Node].Kind == member.Replica {
+			all[r.Node] = member.Plan{}
+		}
 		_, _ = n.compareAndSwapMemberPlans(ctx, s.Memo, all.Memo(append(removals, r)))
 	}
 }

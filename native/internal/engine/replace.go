@@ -48,7 +48,7 @@ func (l *eventLoop) considerReplacement(v *placement.View, all []wire.PeerStatus
 func (l *eventLoop) awaitsVote() bool {
 	// Call IsSuccessor even if the setting is off, because it may be turned on later.
 	return l.addressBook.IsSuccessor(l.readiness.CaughtUp()) && l.cfg.AutoReplace > 0 &&
-		!l.peers.Removed()
+		!l.peers.Removed() && !l.cfg.Replica
 }
 
 // replaceDisk proposes the same change as `synod member replace`, and keeps the quorum sizes. The

@@ -25,6 +25,7 @@ type MemberState struct {
 	Node    paxos.NodeID `json:"node"`
 	Voter   bool         `json:"voter"` // false while it runs on a disk without the vote
 	Witness bool         `json:"witness,omitempty"`
+	Replica bool         `json:"replica,omitempty"`
 	Running bool         `json:"running"`
 	Known   bool         `json:"known"` // its conditions are known
 }
@@ -45,6 +46,7 @@ func (c *Cluster) Assess() Assessment {
 			m.Node,
 			m.Voter && !m.OtherDisk,
 			m.Witness,
+			m.Replica,
 			running.Has(m.Node),
 			running.Has(m.Node) && (m.Report != nil || m.Witness),
 		})
@@ -96,6 +98,10 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 			NodeDown.Saying("has not connected yet").Advising(
 				"start it, and check its address in --peers"),
 		}
+	case m.Replica && !running:
+		return Set{ReplicaAway.New()}
+	case m.Replica:
+		s = c.conditionsOfReplica(m)
 	case !running && !m.Voter:
 		return Set{NodeDown.New().Advising("restart this learner, or shut it down")}
 	case !running:
@@ -186,8 +192,14 @@ func (c Condition) followsFrom(cause Condition) bool {
 
 	switch cause.Name {
 	case NoLeader:
-		return (waits && same) || (cause.Node == 0 && (waits || (is(NoLeader) && !same)))
+		return (waits && same) ||
+			(cause.Node == 0 && (waits || is(ReplicaBehind) || (is(NoLeader) && !same)))
 	case LeaderUnreachable, DiskStalled, DiskUnwritable, DiskFull:
+		return waits && same
+	case ReplicaAway:
+		return (touches && is(LinkBroken)) ||
+			(same && (waits || is(NoLeader, LeaderUnreachable, ReplicaBehind)))
+	case ReplicaBehind:
 		return waits && same
 	case NotBootstrapped, NotJoined, Salvaging:
 		return same && (waits || is(NoLeader))

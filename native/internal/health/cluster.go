@@ -26,6 +26,9 @@ type Links struct {
 	Fresh bool `json:"fresh,omitempty"`
 }
 
+// InContactWith reports whether messages pass both to and from a peer.
+func (l Links) InContactWith(peer paxos.NodeID) bool { return (l.Heard & l.Connected).Has(peer) }
+
 // A Report is what a node says about its health.
 type Report struct {
 	Node       paxos.NodeID `json:"node"`
@@ -33,6 +36,9 @@ type Report struct {
 	Links      Links        `json:"links"`
 	// SlowLinks become conditions in the assessment. Peers do not relay them.
 	SlowLinks []SlowLink `json:"slow_links,omitempty"`
+	// ReplicaLagMS is the age of the oldest acknowledged write that a replica may lack. It is nil if
+	// that is unknown, and for other nodes. Peers do not relay it.
+	ReplicaLagMS *int64 `json:"replica_lag_ms,omitempty"`
 }
 
 // A SlowLink is a link over which a node's pings take more than half an election timeout.
@@ -54,6 +60,7 @@ type Member struct {
 	Node    paxos.NodeID
 	Voter   bool // the newest configuration gives this number a vote
 	Witness bool
+	Replica bool // it is meant never to vote
 	// OtherDisk is true if the node is running with a disk that does not have that vote.
 	OtherDisk  bool
 	Report     *Report // nil if there is none
@@ -158,6 +165,9 @@ func (c *Cluster) slowLinks() (slow Set) {
 			from, to := &c.Members[j], &c.Members[i]
 			roundTrip := max(from.slowRoundTripMS(to.Node), to.slowRoundTripMS(from.Node))
 			if roundTrip == 0 || (!from.Voter && !to.Voter) { // learners do not need each other
+				continue
+			}
+			if from.Replica || to.Replica { // it may be far away, and reports its lag instead
 				continue
 			}
 			link := LinkSlow.Saying("the link between nodes %d and %d is slow: a round trip takes %d ms",

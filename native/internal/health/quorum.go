@@ -21,7 +21,7 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 		return err
 	}
 
-	others := c.nodes(func(m *Member) bool { return m.Node != id })
+	others := c.nodes(func(m *Member) bool { return m.Node != id && !m.Replica })
 	switch own := c.member(id).report().Conditions; {
 	case c.member(id).Node == 0: // the caller may have mistyped it, or asked another cluster
 		return fmt.Errorf("node %d is not a member of this cluster", id)
@@ -32,7 +32,7 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 		return fmt.Errorf(
 			"node %d has the condition %s, so it may not start again; correct the file first, or, if the change was intended, check that `synod status` reports nothing else",
 			id, CertificateRefused)
-	case c.hasQuorum(c.dependable() & others):
+	case c.member(id).Replica, c.hasQuorum(c.dependable() & others):
 		return nil
 	case others.Len() < c.Quorum:
 		return ErrNoSpareVoter
@@ -40,7 +40,7 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 
 	var reasons []string
 	for i := range c.Members {
-		if m := &c.Members[i]; m.Node != id && c.doubtAbout(m) != "" {
+		if m := &c.Members[i]; others.Has(m.Node) && c.doubtAbout(m) != "" {
 			reasons = append(reasons, fmt.Sprintf("node %d %s", m.Node, c.doubtAbout(m)))
 		}
 	}
@@ -121,8 +121,7 @@ func (c *Cluster) hasQuorum(nodes paxos.NodeSet) bool {
 }
 
 func (m *Member) reaches(to *Member) bool {
-	l := m.report().Links
-	return m.Witness || (l.Heard & l.Connected).Has(to.Node) // a witness only replies
+	return m.Witness || m.report().Links.InContactWith(to.Node) // a witness only replies
 }
 
 func (c *Cluster) dependable() paxos.NodeSet {

@@ -18,6 +18,7 @@ export interface MemberState {
   node: number;
   voter: boolean;
   witness?: boolean;
+  replica?: boolean;
   running: boolean;
   /** Whether the member's own conditions are known. */
   known: boolean;

@@ -51,6 +51,7 @@ function roleOf(
   const doubt = member.known ? "" : " · health unknown";
   if (member.node === health?.leader) return ["leader", `leader${doubt}`];
   if (member.witness) return ["follower", "witness"];
+  if (member.replica) return ["learner", `replica${doubt}`];
   return member.voter ? ["follower", `follower${doubt}`] : ["learner", `learner${doubt}`];
 }
 

@@ -114,7 +114,8 @@ type MemberLine struct {
 	Clients []string `json:"clients,omitempty"`
 	Behind  *int64   `json:"behind,omitempty"` // in slots, as seen by the answering node
 	Witness bool     `json:"witness,omitempty"`
-	Note    string   `json:"note,omitempty"` // why the answering node cannot use the witness
+	Replica bool     `json:"replica,omitempty"` // a learner that is meant never to vote
+	Note    string   `json:"note,omitempty"`    // why the answering node cannot use the witness
 	Name    string   `json:"name,omitempty"`
 
 	Priority int `json:"priority,omitempty"` // as the leader
@@ -124,6 +125,9 @@ type MemberLine struct {
 func (m *MemberLine) ShownRole() string {
 	if m.Witness && m.Life != 0 {
 		return "witness"
+	}
+	if m.Replica {
+		return "replica"
 	}
 	return m.Role
 }
@@ -237,6 +241,7 @@ func listMembers(n Backend, changed *paxos.Governed) *MemberAnswer {
 			Peer:     m.PeerAddress,
 			Clients:  m.ClientURLs,
 			Witness:  m.Witness,
+			Replica:  m.Replica && life == 0,
 			Note:     m.Note,
 			Name:     m.Name,
 			Priority: m.Priority,

@@ -17,7 +17,7 @@ func TestMemberRequestJSONIsStableAcrossVersions(t *testing.T) {
 		{MemberRequest{"add", 4, 3, 2, 1, 1000, "", ""},
 			`{"op":"add","node":4,"era":3,"prepare":2,"accept":1,"wait_ms":1000}`},
 		{MemberAnswer{3, 1025, 2, 2, 1, []MemberLine{{1, "voter", 1, "0a1b2c3d", true, "a:1",
-			[]string{"http://a:2"}, new(int64), false, "", "", 0},
+			[]string{"http://a:2"}, new(int64), false, false, "", "", 0},
 			{Node: 2, Role: "learner", Disk: "00000000"}},
 			&NodeState{Node: 1, Version: "v1", Ready: true, Chosen: 9, Applied: 8, Revision: 7,
 				Compacted: -1, Keys: 6, Bytes: 5, Quota: 4, Alarms: []string{"NOSPACE"},

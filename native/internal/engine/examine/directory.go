@@ -119,6 +119,7 @@ var filePurposes = map[string]string{
 	datafile.Alarm:            "the slots in which a NOSPACE alarm was due to this node's quota",
 	datafile.History:          "the ages of revisions, for automatic compaction",
 	datafile.Times:            "samples of when revisions were written",
+	datafile.Recency:          "the time up to which this replica has every write",
 	datafile.Term:             "the highest term reported to clients",
 	datafile.Quota:            "marks that the quota includes overhead",
 }

@@ -14,6 +14,7 @@ type Cluster struct {
 	Replica   recording.State
 	Peers     *Peers
 	Connected paxos.NodeSet // the nodes that are connected now
+	Replicas  paxos.NodeSet // those of them that are meant never to vote
 	Election  paxos.Time    // the election timeout
 	Window    paxos.Slot
 }
@@ -92,6 +93,10 @@ func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID,
 		err = fmt.Errorf("node %d is already a voter", change.Node)
 	case change.Op != Replace && votes:
 		err = fmt.Errorf("node %d is a voter with a different disk: replace it instead",
+			change.Node)
+	case c.Replicas.Has(change.Node):
+		err = fmt.Errorf(
+			"node %d is a replica, which gets no vote: to promote it, first restart it without the setting `replica`",
 			change.Node)
 	}
 	return disk, err

@@ -6,6 +6,7 @@ import "github.com/synodlab/synod/core/paxos"
 type Peer struct {
 	Disk    paxos.DiskID // the disk that is or was last connected; zero if none
 	Address string       // the host:port that the node has announced
+	Replica bool         // its last handshake said that it is meant never to vote
 	SeenAt  paxos.Time   // when it was last connected
 	Prefix  paxos.Slot   // it has reported all slots up to here as chosen
 	HeardAt paxos.Time   // when it last sent such a report

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net"
@@ -19,6 +20,7 @@ type Plan struct {
 	Kind      PlanKind     `json:"kind"`
 	Addresses []string     `json:"addresses"`         // host:port; the node must announce one
 	Started   bool         `json:"started,omitempty"` // the learner has connected to a leader
+	Disk      string       `json:"disk,omitempty"`    // of a replica, in hexadecimal
 }
 
 // PlanKind is the type of a Plan.
@@ -31,7 +33,30 @@ const (
 	NewLearner PlanKind = "learner" // a member, even while down, until a Change promotes it
 	NewAddress PlanKind = "address" // a voter is moving; ends when it uses the new address
 	Witness    PlanKind = "witness" // the address is a URL; ends when it no longer votes
+	// Replica records a node that is meant never to vote, so that it is missed while it is away. The
+	// leader writes it when the node connects. Release 0.13 keeps such an entry, but drops its Disk.
+	Replica PlanKind = "replica"
 )
+
+// NewReplicaPlan returns the entry that records a replica.
+func NewReplicaPlan(id paxos.NodeID, disk paxos.DiskID, address string) Plan {
+	return Plan{
+		Node:      id,
+		Kind:      Replica,
+		Addresses: []string{address},
+		Started:   true,
+		Disk:      hex.EncodeToString(disk[:]),
+	}
+}
+
+// DiskID returns the disk of a replica, or the zero ID if it is unknown.
+func (p *Plan) DiskID() paxos.DiskID {
+	disk, err := hex.DecodeString(p.Disk)
+	if err != nil || len(disk) != len(paxos.DiskID{}) {
+		return paxos.DiskID{}
+	}
+	return paxos.DiskID(disk)
+}
 
 // Plans holds the announced membership change of each node, indexed by node number. An entry whose
 // Node is 0 is empty.
@@ -113,7 +138,8 @@ func (ps *Plans) ChangesVoters() bool {
 	})
 }
 
-// Admits reports whether a new node has been announced under the given node number.
+// Admits reports whether an operator has announced a new node under the given node number. A replica
+// announces itself, which must not lift a removal.
 func (ps *Plans) Admits(id paxos.NodeID) bool {
-	return ps[id].Node != 0 && ps[id].Kind != NewAddress
+	return ps[id].Node != 0 && ps[id].Kind != NewAddress && ps[id].Kind != Replica
 }

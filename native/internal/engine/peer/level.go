@@ -42,9 +42,9 @@ func (f *FeatureLevel) Follow(level uint16, where string) {
 }
 
 // CheckUsable returns the reason why the cluster cannot use a feature level yet, or nil if it can.
-// Every voter and every connected learner must have announced support for the level in its
-// handshake. A recently connected node with an older version also blocks the level, because it may
-// come back.
+// Every voter and every connected learner but a replica must have announced support for the level in
+// its handshake. A recently connected node with an older version also blocks the level, because it
+// may come back.
 func (f *FeatureLevel) CheckUsable(level uint16) error {
 	// The level may have been raised in the meantime, and every peer supports the base level.
 	if level <= max(f.current, f.cfg.Codec.Format().BaseLevel) {
@@ -65,6 +65,7 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 		id := paxos.NodeID(p.Node)
 		seen := f.peers.peerInfo.Nodes[id].SeenAt
 		switch {
+		case f.peers.IsReplica(id): // it is refused until it has been upgraded
 		case p.Up && p.Hello.Level < level:
 			return fmt.Errorf("%w: node %d runs an older version", base.ErrOlderNode, id)
 		case p.Up:

@@ -111,7 +111,8 @@ func (p *Peers) mayOvertake(to paxos.NodeID, bytes int) bool {
 	return true
 }
 
-// LongestRoundTrip returns the longest round-trip time to a peer, as of the last Update.
+// LongestRoundTrip returns the longest round-trip time to a peer that is no replica, as of the last
+// Update.
 func (p *Peers) LongestRoundTrip() paxos.Time { return p.longestRoundTrip }
 
 // ResendTimeout returns how long to wait for a node's reply before resending a request of the given

@@ -251,6 +251,7 @@ func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string
 		Replica:   p.replica,
 		Peers:     p.peerInfo,
 		Connected: p.connectedWithKnownDisk() &^ p.excludedPeers,
+		Replicas:  p.connectedReplicas(),
 		Election:  paxos.Time(p.cfg.Election),
 		Window:    paxos.Slot(p.cfg.Limits.Window),
 	}

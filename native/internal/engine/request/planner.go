@@ -1,6 +1,7 @@
 package request
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -39,16 +40,21 @@ func (mr *membershipReconciler) advance(now paxos.Time) {
 	r := mr.replica
 	memo := mr.applyQueue.Summary.Memo
 	leads := r.IsOpen() && r.Role() == paxos.Leader
-	if memo == "" || !leads || !mr.idle() {
+	if !leads || !mr.idle() {
 		return
 	}
 
 	all := member.ParsePlans(memo)
+	replicasChanged := mr.recordReplicas(&all)
+	if memo == "" && !replicasChanged {
+		return
+	}
+
 	era := r.Era()
 	// A new leader may still have to execute a command that cancels an announced node. So it first
 	// proposes a command that rewrites the announcements, and promotes no node until that command
 	// has been executed.
-	write := mr.executedBallot != r.Ballot()
+	write := replicasChanged || mr.executedBallot != r.Ballot()
 	for _, p := range all.List() {
 		votes := era.Members.Voters().Has(p.Node)
 		address := mr.addressIfConnected(p.Node)
@@ -84,6 +90,40 @@ func (mr *membershipReconciler) advance(now paxos.Time) {
 	if write {
 		mr.proposeMembershipPlans(&all, memo)
 	}
+}
+
+// recordReplicas makes the plans agree with what the connected nodes say about being replicas, and
+// reports whether that has changed them.
+func (mr *membershipReconciler) recordReplicas(all *member.Plans) (changed bool) {
+	if mr.applyQueue.Summary.Level < mr.cfg.Codec.Format().BaseLevel {
+		return false // the log cannot hold the plans yet
+	}
+
+	for id := paxos.NodeID(1); id < paxos.MaxNodes; id++ {
+		// This check comes first, because it is cheap, and most clusters have no replica.
+		if !mr.peers.IsReplica(id) || all[id].Kind == member.Witness {
+			continue
+		}
+
+		info := mr.peers.Info(id)
+		wanted := member.NewReplicaPlan(id, info.Disk, mr.addressIfConnected(id))
+		switch {
+		case wanted.Addresses[0] == "": // it is away
+			continue
+		case !info.Replica || mr.peers.Excluded().Has(id):
+			wanted = member.Plan{}
+			// An operator may be adding a removed replica back.
+			if all[id].Kind != member.Replica {
+				continue
+			}
+		}
+
+		if !reflect.DeepEqual(all[id], wanted) {
+			all[id] = wanted
+			changed = true
+		}
+	}
+	return changed
 }
 
 // addressIfConnected returns the address that a node has announced, or "" if it is not connected.

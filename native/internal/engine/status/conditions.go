@@ -50,7 +50,7 @@ func (r *Reporter) collectConditions(s *Status) (set health.Set) {
 	}
 	set.AddIf(!s.Ready, health.NotReady)
 	set.AddIf(s.Leader == paxos.NoNode, health.NoLeader)
-	set.Add(r.votingCondition())
+	set.Add(r.votingCondition(), r.replicaSettingCondition(s))
 	set.Add(r.storage.Space.Conditions()...)
 	set.Add(r.storage.Snapshots.Condition(), r.storage.Exports.Condition(),
 		r.storage.Snapshots.First.Condition(), r.storage.Repair.Condition())

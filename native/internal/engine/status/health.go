@@ -60,12 +60,21 @@ func (r *Reporter) NextUpdate() <-chan struct{} {
 
 // Report returns the node's own report.
 func (s *Status) Report() *health.Report {
-	return &health.Report{
+	r := &health.Report{
 		Node:       s.Node,
 		Conditions: s.Conditions,
 		Links:      s.Links,
 		SlowLinks:  s.SlowLinks,
 	}
+	if lag, known := s.replicaLag(s.Updated); known {
+		r.ReplicaLagMS = new(lag.Milliseconds())
+	}
+	return r
+}
+
+// replicaLag returns the age of the oldest acknowledged write that this replica may lack.
+func (s *Status) replicaLag(now time.Time) (lag time.Duration, known bool) {
+	return max(now.Sub(s.CompleteAt), 0), s.Replica && !s.CompleteAt.IsZero()
 }
 
 // Observed returns the cluster as this node sees it, from the reports that its peers send.
@@ -77,6 +86,7 @@ func (s *Status) Observed() *health.Cluster {
 	for i := range s.Members {
 		line := &s.Members[i]
 		m := c.Add(line.Node, line.Life != 0, line.Witness)
+		m.Replica = line.Replica
 		m.Report = health.ReportOf(m.Node, s.PeerReports)
 		if m.Node == s.Node {
 			m.Report = s.Report()

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -134,6 +135,13 @@ var (
 	peerLagMetric = Describe("peer_behind_slots",
 		"The number of chosen slots by which each connected peer trails this node, as of the peer's last heartbeat. "+
 			"The leader's values are the most accurate.", "peer")
+	replicaLagMetric = Describe("replica_lag_seconds",
+		"The age of the oldest acknowledged write that this replica may lack, in seconds. "+
+			"It is below 2 for a replica that keeps up, and +Inf until it has first caught up. "+
+			"The metric is absent on other nodes.")
+	replicaAwayMetric = Describe("replica_away",
+		"The value is 1 for each replica that this node has no contact with, and 0 for the others. "+
+			"The metric is absent on replicas, and in a cluster without any.", "peer")
 	witnessCanVoteMetric = Describe("witness_can_vote",
 		"The value is 1 if this node can reach the witness and the witness can write to its storage. "+
 			"The metric is absent in a cluster without a witness.")
@@ -233,8 +241,33 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 		}
 	}
 
+	m.collectReplicas(out, s)
+
 	out.Gauge(divergedPeersMetric, float64(s.OtherStores.Len()))
 	out.Gauge(pendingCommandsMetric, float64(m.clients.Commands.Load()))
+}
+
+// collectReplicas reports the lag of this node if it is a replica, and otherwise which replicas are
+// away.
+func (m *Metrics) collectReplicas(out metric.Sink, s *Status) {
+	if s.Replica {
+		seconds := math.Inf(1)
+		if lag, known := s.replicaLag(m.cfg.Env.Now()); known {
+			seconds = lag.Seconds()
+		}
+		out.Gauge(replicaLagMetric, seconds)
+		return
+	}
+
+	for i := range s.Members {
+		if r := &s.Members[i]; r.Replica {
+			away := 1.0
+			if s.Links.InContactWith(r.Node) {
+				away = 0
+			}
+			out.Gauge(replicaAwayMetric, away, strconv.Itoa(int(r.Node)))
+		}
+	}
 }
 
 // collectCounters reports the replica's refusals and drops as metrics of their own, and all of its

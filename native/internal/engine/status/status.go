@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/recording"
+	"github.com/synodlab/synod/native/internal/engine/request"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/wire"
@@ -49,6 +50,10 @@ type Status struct {
 	Overload     base.Overload
 	Term         uint64
 	Updated      time.Time
+	// Replica is true if this node is a replica. It then has every write that was acknowledged
+	// before CompleteAt, unless that is zero.
+	Replica    bool
+	CompleteAt time.Time
 
 	// Conditions holds only those of the event loop, unless the status comes from Health.
 	Conditions  health.Set
@@ -72,8 +77,9 @@ func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 type Reporter struct {
 	// Priority returns a node's priority as the leader. It must be set.
 	Priority func(paxos.NodeID) uint8
-	// Rivals must be set too.
-	Rivals *peer.Rivals
+	// Rivals and Recency must be set too.
+	Rivals  *peer.Rivals
+	Recency *request.Recency
 
 	cfg         *base.Config
 	loopTurn    *base.Turn
@@ -187,6 +193,8 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 			r.leaderChanges.Add(1)
 		}
 		s.Role = p.Role()
+		s.Replica = r.cfg.Replica && r.peers.IsReplica(s.Node)
+		s.CompleteAt = r.Recency.CompleteAt()
 		s.Leader = leader
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()

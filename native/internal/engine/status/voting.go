@@ -9,7 +9,8 @@ import (
 	"github.com/synodlab/synod/native/internal/notice"
 )
 
-// votingCondition explains why this node does not vote. It returns no condition if it votes.
+// votingCondition explains why this node does not vote. It returns no condition if it votes, or if
+// it is a replica.
 func (r *Reporter) votingCondition() health.Condition {
 	p := r.replica
 	switch {
@@ -32,6 +33,8 @@ func (r *Reporter) votingCondition() health.Condition {
 	case named == r.diskID: // the configuration is chosen, but not in effect yet
 		return health.Learner.Saying("learner: this disk votes from slot %d on",
 			era.From).Advising("wait")
+	case r.peers.IsReplica(p.Node()):
+		return health.Condition{}
 	case named == paxos.DiskID{} && p.Life() != 0:
 		return health.Learner.Saying(
 			"learner: this disk no longer votes, because it is not in the configuration of era %d",
@@ -46,6 +49,15 @@ func (r *Reporter) votingCondition() health.Condition {
 	return health.NewDisk.New()
 }
 
+// replicaSettingCondition reports a node that is declared a replica under the number of a voter.
+func (r *Reporter) replicaSettingCondition(s *Status) (none health.Condition) {
+	// A node that is catching up may still see the voters of long ago.
+	if !r.cfg.Replica || s.Replica || !r.urgentFacts.CaughtUp {
+		return none
+	}
+	return health.ReplicaIsVoter.New()
+}
+
 // LogVoterStatus logs whether this node votes, and if not, why. It logs only when that has changed.
 func (r *Reporter) LogVoterStatus() {
 	c := r.votingCondition()
@@ -56,6 +68,10 @@ func (r *Reporter) LogVoterStatus() {
 		return
 	}
 	r.noVoteReason = c.What
+	if c.What == "" && r.peers.IsReplica(r.cfg.Node) {
+		notice.Log(r.cfg.Logger, "this node is a replica now")
+		return
+	}
 	if c.What == "" {
 		notice.Log(r.cfg.Logger, "this node is a voter now")
 		return

@@ -31,6 +31,8 @@ type Snapshots struct {
 	// StateIsWrong must be true while the machine's state is known to be wrong. No snapshot is
 	// written then, even if the disk fills up, because a rollback needs the older one and the log.
 	StateIsWrong bool
+	// Replicas holds the peers that are meant never to vote. Less of the log is kept for them.
+	Replicas paxos.NodeSet
 
 	storage     *Storage
 	nodeStopped <-chan struct{}
@@ -169,6 +171,7 @@ const minCatchUpLogBytes = 1 << 30
 func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 	s := ss.storage
 	now := s.loopTurn.Now
+	ss.limitLogForReplicas(s.Journal.Bytes(), s.Files.Inventory().Size)
 	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes(), ss.logBytesForRestore)
 	exported := s.Exports.logRetentionSlot()
 	restoring := ss.restoringPeers.logToKeep(now, s.Space.votersLowOnSpace)
@@ -187,7 +190,7 @@ func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 		restoring = paxos.Forever
 	case restoring < s.Files.Inventory().Covered():
 		ss.logBytesForRestore = s.Journal.Bytes()
-	case s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes):
+	case s.Journal.Bytes() > ss.catchUpLogLimit(size):
 		ss.retention = peerRetentions{}
 		exported = paxos.Forever
 	}
@@ -199,6 +202,24 @@ func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 		ss.logBytesForRestore = 0
 	}
 	return min(after, absent)
+}
+
+// catchUpLogLimit returns how large the log may grow for peers that fetch a snapshot of this size.
+func (ss *Snapshots) catchUpLogLimit(snapshotBytes int64) int64 {
+	return max(4*snapshotBytes, 4*ss.storage.cfg.SnapshotBytes, minCatchUpLogBytes)
+}
+
+// limitLogForReplicas stops keeping files for the replicas once the log is large. They then start
+// over with a newer snapshot.
+func (ss *Snapshots) limitLogForReplicas(logBytes, snapshotBytes int64) {
+	// Stay below the general limit, at which a voter would lose the files that it is fetching too.
+	if logBytes <= ss.catchUpLogLimit(snapshotBytes)/4*3 {
+		return
+	}
+	for id := ss.Replicas.Next(0); id != paxos.NoNode; id = ss.Replicas.Next(id + 1) {
+		ss.retention[id] = peerRetention{}
+		ss.restoringPeers[id].expiresAt = 0
+	}
 }
 
 // NotePeerProgress takes a peer's report of the last slot that it has executed.
@@ -218,7 +239,8 @@ func (ss *Snapshots) NotePeerSalvage(from paxos.NodeID) {
 func (ss *Snapshots) NoteConnections(connected paxos.NodeSet) {
 	s := ss.storage
 	withSpace := connected &^ s.Space.votersLowOnSpace
-	if ss.salvagingPeers.nodes&withSpace != 0 {
+	// A salvage keeps the log without a limit, which is too much for a replica.
+	if ss.salvagingPeers.nodes&withSpace&^ss.Replicas != 0 {
 		ss.salvagingPeers.expiresAt = s.loopTurn.Now + peerRetentionPeriod
 	}
 	ss.absentVoters.noteConnections(s, connected)

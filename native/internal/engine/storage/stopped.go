@@ -125,8 +125,10 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 		return err
 	}
 
-	if err := BeginProbation(j.log); err != nil {
-		return err
+	if !c.SkipsProbation {
+		if err := BeginProbation(j.log); err != nil {
+			return err
+		}
 	}
 	for name, b := range files {
 		if err := j.log.WriteFile(name, b); err != nil {

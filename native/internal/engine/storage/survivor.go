@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -27,6 +28,13 @@ type Survivor struct {
 	Skipped  int        // accepted slots after a gap, which are not included
 	Partial  bool       // the disk has never held the whole state of its cluster
 	Damage   string     // the damage at which reading stopped, or ""
+
+	// Replica is true for the disk of a replica. The state then has every write that was
+	// acknowledged before CompleteAt, unless that is zero.
+	Replica    bool
+	CompleteAt time.Time
+
+	diskID paxos.DiskID
 }
 
 // Slot returns the last slot that the recovered state includes.
@@ -75,6 +83,11 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	}
 
 	s.Partial = slices.Contains(names, datafile.Incomplete)
+	// A replica that was promoted still has the file.
+	s.Replica = slices.Contains(names, datafile.Recency) && !s.Members.Voters().Has(s.Node)
+	if s.Replica {
+		s.CompleteAt = readRecency(&c, s.diskID).CompleteAt(s.Slot())
+	}
 	return s, nil
 }
 
@@ -137,6 +150,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 		Members: r.Members(),
 		Limits:  s.Config.Limits,
 		Chosen:  r.Prefix(),
+		diskID:  paxos.DiskID(s.Log.ID()),
 	}
 
 	// The log may end before a damaged snapshot, whose writes are then lost too.

@@ -62,7 +62,8 @@ func (l *loadGenerator) watchQuota(ctx context.Context, endpoint string) error {
 	gauge := newQuotaGauge(address, config)
 	used, quota, err := gauge.read(ctx)
 	// Another node may have a smaller quota. The page's port does not answer this question.
-	if s, failure := l.AskMembers(ctx, endpoint, remote.DownNodeTimeout, nil, nil); failure == nil {
+	s, failure := l.AskMembers(ctx, endpoint, remote.AllButReplicas, remote.DownNodeTimeout, nil, nil)
+	if failure == nil {
 		for _, a := range s.Answers {
 			if a.Self.Quota > 0 && (quota <= 0 || a.Self.Quota < quota) {
 				used = max(used, a.Self.QuotaUsed)

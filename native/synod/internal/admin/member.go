@@ -55,6 +55,9 @@ data, and 'replace' transfers the vote of the lost disk to the new one.
 'remove' takes a node out of the cluster. You can then shut the node down; it serves
 no clients until it is added again.
 
+A replica, from 'synod init --add --replica', needs no command to join, and gets no vote while it
+has the setting 'replica'. It stays in the list while it is away, until you remove it.
+
 A cluster of two nodes can use a witness as its third voter: see 'add --witness'. The witness is
 a Durable Object or a 'synod witness' process, and is used only while one node is unreachable.
 
@@ -86,7 +89,7 @@ if a flag is invalid.`,
 	}
 	f.register(c.PersistentFlags())
 	c.AddCommand(
-		f.newSubcommand("list", "List the voters, the learners and the quorum sizes", false),
+		f.newSubcommand("list", "List the voters, the learners, the replicas and the quorum sizes", false),
 		f.newSubcommand("add", "Make a node a voter, waiting for it to catch up", true),
 		f.newSubcommand("promote", "Make a node a voter if it has already caught up", true),
 		f.newSubcommand("replace", "Transfer a node's vote from its old disk to its new one", true),

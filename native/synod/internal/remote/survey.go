@@ -27,9 +27,18 @@ type EndpointResult struct {
 	Err     error
 }
 
-// AskMembers asks each member and each endpoint once, except for those that have already failed to
-// answer. It begins with the node at start, and updates the endpoints in place.
-func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duration,
+// A Scope reports whether a survey asks a member.
+type Scope func(*adminapi.MemberLine) bool
+
+// AllMembers is the Scope that skips no member.
+func AllMembers(*adminapi.MemberLine) bool { return true }
+
+// AllButReplicas is the Scope for questions about the voters, which must not wait for a replica.
+func AllButReplicas(m *adminapi.MemberLine) bool { return !m.Replica }
+
+// AskMembers asks each member in scope and each endpoint once, except for those that have already
+// failed to answer. It begins with the node at start, and updates the endpoints in place.
+func (f *Flags) AskMembers(ctx context.Context, start string, scope Scope, limit time.Duration,
 	failed map[uint8]error, endpoints []EndpointResult) (*Survey, error) {
 	query := f.QueryOnce(ctx)
 	first, err := query(start, RequestTimeout)
@@ -58,7 +67,7 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 
 	for range 2 { // the leader may know members that the first node does not
 		for _, m := range s.BestInformed().Members {
-			if m.Witness || asked.Has(paxos.NodeID(m.Node)) || failed[m.Node] != nil {
+			if m.Witness || !scope(&m) || asked.Has(paxos.NodeID(m.Node)) || failed[m.Node] != nil {
 				continue
 			}
 			if len(m.Clients) > 0 {

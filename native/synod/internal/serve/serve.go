@@ -25,7 +25,7 @@ type serveFlags struct {
 	dataDir, clusterName, nodeName string
 	peers, witnessSecretFile       string
 	nodeID, leaderPriority         int
-	join                           bool
+	join, replica                  bool
 	autoReplace                    time.Duration
 
 	maxSlotsInFlight                int
@@ -80,7 +80,8 @@ A node that starts with --join, or that has lost its data directory, copies the 
 other nodes. Because it may have forgotten a promise, it does not vote until 'synod member add' or
 'synod member replace' admits its new disk, or --auto-replace does. A node with a folder bootstraps
 only once, and records that in the subdirectory state. Restart any other node that has lost its data
-with --join, or it may bootstrap a new cluster.
+with --join, or it may bootstrap a new cluster. A node with --replica copies the data too, but
+never gets a vote.
 
 To accept connections from other machines, enable TLS: --cert-file and --key-file are this node's
 certificate and key, and --trusted-ca-file is the CA that verifies clients and other nodes. See
@@ -99,6 +100,7 @@ flag is invalid.`,
   synod put greeting hello`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			f.join = f.join || f.replica
 			if err := f.checkSources(c.Flags()); err != nil {
 				return cli.BadInput(err)
 			}
@@ -141,6 +143,8 @@ func (f *serveFlags) register(c *cobra.Command) {
 		"peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`; at the first start, these nodes bootstrap the cluster (default: the addresses stored in the data directory, or only this node)")
 	flags.BoolVar(&f.join, "join", false,
 		"join an existing cluster; --peers must list this node and at least one member")
+	flags.BoolVar(&f.replica, "replica", false,
+		"copy the data and serve clients, but never become a voter, as for a copy at another site; this implies --join, and needs a node number that no voter has")
 	flags.DurationVar(&f.autoReplace, "auto-replace", 0,
 		"give the vote of a lost disk to the same node's new disk once the old one has been absent for this `DURATION`; set it on all nodes; 0 leaves it to 'synod member replace'")
 	flags.StringVar(&f.nodeName, "name", "",
@@ -371,6 +375,7 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 		Priority:          f.leaderPriority,
 		SegmentBytes:      int64(f.segmentMiB) << 20,
 		Join:              f.join,
+		Replica:           f.replica,
 		AutoReplace:       f.autoReplace,
 		SnapshotBytes:     int64(f.snapshotIntervalMiB) << 20,
 	}

@@ -32,7 +32,8 @@ func AwaitNewVoter(ctx context.Context, connection *remote.Flags, endpoint strin
 	var silent map[uint8]error
 	return awaitNewVoter(ctx, changed, paxos.NodeID(voter), func() (*survey, error) {
 		began := time.Now()
-		answers, err := connection.AskMembers(ctx, endpoint, remote.DownNodeTimeout, silent, endpoints)
+		answers, err := connection.AskMembers(ctx, endpoint, remote.AllButReplicas,
+			remote.DownNodeTimeout, silent, endpoints)
 		if err != nil {
 			return nil, err
 		}

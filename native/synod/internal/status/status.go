@@ -45,10 +45,10 @@ func Command() *cobra.Command {
 		Long: `Show the health of the whole cluster.
 
 The command prints the leader, how many more failures the cluster survives, which nodes are up, how
-many log slots each is behind and how large its store is. It then lists any problems and how to fix
-them. It asks every endpoint, and every member at its advertised client address. With the
-administrator's folder, it also warns of certificates there that expire soon, and compares the
-nodes' revocation lists with yours.
+many log slots each is behind and how large its store is, and how old a replica's data may be. It
+then lists any problems and how to fix them. It asks every endpoint, and every member at its
+advertised client address. With the administrator's folder, it also warns of certificates there
+that expire soon, and compares the nodes' revocation lists with yours.
 
 The exit code is 0 if the cluster is healthy. It is 1 if there was no response or if a problem
 needs attention, even though clients may still be served. It is 2 if a flag is invalid.
@@ -194,6 +194,7 @@ func (s *survey) status() *clusterStatus {
 	}
 
 	for _, line := range best.Members {
+		line.Replica = s.isReplica(&line)
 		n := nodeStatus{
 			MemberLine: line,
 			running:    line.Up && c.Running().Has(paxos.NodeID(line.Node)),
@@ -309,6 +310,11 @@ func (s *clusterStatus) print(out io.Writer) {
 	_ = w.Flush() // main reports write errors
 
 	fmt.Fprintf(out, "\nthe cluster's name is %q%s\n", s.ClusterName, s.describeHistory())
+	for _, n := range s.Nodes {
+		if n.Replica && n.Self != nil {
+			fmt.Fprintf(out, "replica %d %s\n", n.Node, n.Self.Health.DescribeLag())
+		}
+	}
 
 	for _, c := range slices.Concat(s.Problems, s.Notes) {
 		fmt.Fprintf(out, "\n%s%s [%s]\n", c.Sentence(), s.heaviestClient(c), c.Name)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodlab/synod/native/internal/engine/adminapi"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
@@ -29,9 +30,14 @@ func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 		return nil, err
 	}
 
+	scope := remote.AllMembers
+	if f.canStop != 0 {
+		scope = func(m *adminapi.MemberLine) bool { return remote.AllButReplicas(m) || m.Node == f.canStop }
+	}
+
 	endpoints := listEndpoints(&f.connection)
 	ask := func(limit time.Duration, failed map[uint8]error) (*survey, error) {
-		answers, err := f.connection.AskMembers(ctx, first, limit, failed, endpoints)
+		answers, err := f.connection.AskMembers(ctx, first, scope, limit, failed, endpoints)
 		if err != nil {
 			return nil, err
 		}
