@@ -49,9 +49,17 @@ func (f *restoreFlags) readSetup() nodeSetup {
 // printNextSteps prints the remaining steps. needed holds the flags that the data needs.
 func (f *restoreFlags) printNextSteps(out io.Writer, flags *pflag.FlagSet, needed string) {
 	n := f.readSetup()
+	others, known := f.otherNodes(n)
+	if f.fromReplica && (len(others) > 0 || !known) {
+		f.printTakeOver(out)
+	}
+
 	f.printStart(out, n, serveCommand(flags, n)+needed)
 
-	if others, known := f.otherNodes(n); len(others) > 0 || !known {
+	switch {
+	case f.fromReplica:
+		fmt.Fprintln(out, "\nIt serves alone. Add new voters with `synod init --add`.")
+	case len(others) > 0 || !known:
 		f.printOtherNodes(out, n, others)
 	}
 
@@ -60,6 +68,14 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags *pflag.FlagSet, neede
 		fmt.Fprintln(out,
 			"\nFinally, restart your applications, because some keep the data that they have cached.")
 	}
+}
+
+func (f *restoreFlags) printTakeOver(out io.Writer) {
+	fmt.Fprintf(out, `
+Unless you have done so, take the setting "replica" and the old nodes out of this node's settings:
+
+    synod init --take-over %d --config FOLDER
+`, f.nodeID)
 }
 
 // serveCommand returns the command that starts the node, without flags that would change nothing.

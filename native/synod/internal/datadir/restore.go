@@ -34,6 +34,7 @@ type restoreFlags struct {
 	markCompacted            bool
 	keepsRevisions           bool // --bump-revision is 0
 	survivingNodeDir         string
+	fromReplica              bool // the survivor is a replica
 	confirmedRevisionOrSlot  int64
 }
 
@@ -63,7 +64,8 @@ They copy the data from the first node, and 'synod member add' makes them voters
 
 With --survivor, the data comes from the directory of a stopped node. Use this when a cluster has
 lost a majority of its disks and cannot continue. Acknowledged writes that were only on the lost
-disks are gone. Without --accept-loss, the command only describes what the disk contains.
+disks are gone. Without --accept-loss, the command only describes what the disk contains, and
+for a replica, how recent its data is. A cluster from a replica keeps serving if old nodes return.
 
 The command also restores a program that is built on package rsm, from a file of 'synod backup' or
 from a survivor. Only --data-dir, --node, --cluster, --survivor and --accept-loss apply then, and

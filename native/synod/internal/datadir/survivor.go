@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -63,6 +64,9 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 		Skipped:  s.Skipped,
 		Partial:  s.Partial,
 		Damage:   s.Damage,
+
+		Replica:    s.Replica,
+		CompleteAt: s.CompleteAt,
 	}
 	summary := summarizeStore(s.Store)
 	if err := f.confirmDataLoss(c, found, summary, "revision", revision); err != nil {
@@ -79,6 +83,10 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
+	// A lost site may return at any time, and that must not stop the cluster that has replaced it.
+	f.fromReplica = s.Replica
+	base.SetOverride(&config, func(c *base.Config) { c.SkipsProbation = s.Replica })
+
 	fmt.Fprintln(out)
 	state, err := f.createKVDataDir(c, config, b, revision)
 	if err != nil {
@@ -138,6 +146,9 @@ func (f *restoreFlags) describeSurvivingNode(out io.Writer, s *storage.Survivor,
 			f.survivingNodeDir, id, f.nodeID, f.clusterName)
 	}
 	fmt.Fprintf(out, "It holds %s.\n", held)
+	if s.Replica {
+		fmt.Fprintln(out, describeRecency(s.CompleteAt, time.Now()))
+	}
 	fmt.Fprintf(out, "Its log is known to be chosen up to slot %d", s.Chosen)
 	if s.Accepted > 0 {
 		fmt.Fprintf(out, ". Its votes up to slot %d may have been chosen, so they are included",
@@ -175,4 +186,17 @@ Never start a node of the old cluster again, including this one: it would serve 
 the new cluster. Keep the old data where nothing will start it, until you have checked the new
 cluster and made a backup of it.
 `, voters, alternative, unit)
+}
+
+// describeRecency says how recent the data of a replica is.
+func describeRecency(completeAt, now time.Time) string {
+	if completeAt.IsZero() {
+		return "It is a replica, but it cannot show how recent its data is."
+	}
+	text := "It is a replica, and has every write that was acknowledged before " +
+		completeAt.UTC().Format(time.DateTime) + " UTC"
+	if age := now.Sub(completeAt); age > 0 {
+		text += fmt.Sprintf(" (%v ago)", age.Round(time.Second))
+	}
+	return text + ". It may lack later ones."
 }

@@ -31,7 +31,9 @@ func readCluster(dir string) (settings map[string]string, members []member, err 
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
 		host, port, _ := net.SplitHostPort(peers[id]) // ParseAddresses has checked both parts
 		peerPort, _ := strconv.Atoi(port)
-		members = append(members, member{Number: int(id), Host: host, port: peerPort - 1})
+		m := member{Number: int(id), Host: host, port: peerPort - 1}
+		m.Replica = exists(m.markerIn(dir))
+		members = append(members, m)
 	}
 	return settings, members, nil
 }
@@ -53,7 +55,10 @@ func appendMembers(e cli.Editor, members []member) {
 	for name, itemOf := range memberLists {
 		e.EditList(name, func(items []string) []string {
 			for _, m := range members {
-				items = append(items, itemOf(m))
+				// Commands use all their endpoints in turn, and a replica may be far away.
+				if name != "endpoint" || !m.Replica {
+					items = append(items, itemOf(m))
+				}
 			}
 			return items
 		})

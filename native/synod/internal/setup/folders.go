@@ -83,6 +83,10 @@ func (p *plan) write(hosts []string) error {
 		return errors.Join(err, p.undo(created))
 	}
 
+	if err := p.markReplicas(); err != nil {
+		return err
+	}
+
 	// After an error here, the settings may list the nodes all the same, so their folders stay.
 	if p.Add {
 		return cli.EditSettings(p.Admin, func(e cli.Editor) { appendMembers(e, p.New) })
@@ -204,7 +208,8 @@ func (p *plan) writeNodeSettings(m member) error {
 	return writeSettings(p.Folder(m), "node.yaml", struct {
 		*plan
 		member
-	}{p, m})
+		Replica bool // that of the member, which a rebuild does not take from the command line
+	}{p, m, m.Replica})
 }
 
 func writeSettings(dir, templateName string, values any) error {

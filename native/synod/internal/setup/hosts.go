@@ -25,9 +25,10 @@ const (
 
 // A member is a node of the cluster. The templates use its exported names.
 type member struct {
-	Number int
-	Host   string
-	port   int // for clients
+	Number  int
+	Host    string
+	Replica bool // only the administrator's folder records that
+	port    int  // for clients
 }
 
 // Name returns the name of the node's folder, and that of its certificate.

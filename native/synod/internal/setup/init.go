@@ -30,11 +30,12 @@ type plan struct {
 	Retention      retention
 	Cluster        string
 	Add, Restore   bool
+	Replica        bool     // the new nodes are replicas
 	Admin          string   // the path of the administrator's folder
 	Old, New       []member // the nodes in that folder, and those that this run is about
 	dir            string
 	first          int // the number of the first new node
-	subject        int // the number of the node to move or rebuild
+	subject        int // the number of the node that moves, is rebuilt or takes over
 
 	resumed  bool // this run continues an interrupted one
 	complete bool // that run has written everything
@@ -67,11 +68,15 @@ The certificates are valid for a year; see 'synod cert --help'.
 Later, --add, --move, --rebuild and --restore take the CA, the revocation list and the addresses
 from the folder admin, and say what to copy where. In existing settings, they change only
 addresses and the history to keep, and they never touch data. They update admin even with --dir, so
-for a drill, copy admin into another directory first, and name the copy with --config.`,
+for a drill, copy admin into another directory first, and name the copy with --config.
+
+With --add --replica, the new node keeps a copy of the data, as at another site, and never votes.
+If all voters are lost, --take-over makes the folders name that replica as the only node.`,
 		Example: `  synod init 10.0.0.1 10.0.0.2 10.0.0.3
   synod init localhost localhost localhost
   synod init --cluster prod db1.example:4000 db2.example:4000 '[2001:db8::3]:4000'
   synod init --add 10.0.0.4
+  synod init --add --replica 10.1.0.1
   synod init --move 3 10.0.0.5
   synod init --rebuild 3
   synod init --restore 10.0.1.1 10.0.1.2 10.0.1.3`,
@@ -80,6 +85,10 @@ for a drill, copy admin into another directory first, and name the copy with --c
 			_, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			switch out, isSet := c.OutOrStdout(), c.Flags().Changed; {
+			case p.Replica && !p.Add:
+				return cli.BadInputf("--replica needs --add, because a replica joins an existing cluster")
+			case isSet("take-over"):
+				return p.takeOver(out, hosts, isSet)
 			case isSet("move"):
 				return p.move(out, hosts, isSet)
 			case isSet("rebuild") || p.Restore:
@@ -97,18 +106,22 @@ for a drill, copy admin into another directory first, and name the copy with --c
 		"`DURATION` of history that a new cluster keeps even near its quota; with 0, it keeps the whole day and refuses writes instead")
 	flags.StringVar(&p.dir, "dir", ".", "write the folders into `DIR`")
 	flags.BoolVar(&p.Add, "add", false, "prepare further nodes for an existing cluster")
+	flags.BoolVar(&p.Replica, "replica", false,
+		"with --add, prepare replicas, which copy the data and serve clients, but never vote")
 	flags.IntVar(&p.subject, "move", 0,
 		"give `NODE`, which keeps its data, the address HOST; if --config names a node's folder, change only the addresses in its settings")
 	flags.IntVar(&p.subject, "rebuild", 0,
 		"write the folder of `NODE` again, for an empty machine at the same address or at HOST")
 	flags.BoolVar(&p.Restore, "restore", false,
 		"write folders for restoring a backup on the given hosts, which replace all nodes")
+	flags.IntVar(&p.subject, "take-over", 0,
+		"after the loss of all voters, make the replica `NODE` the only node in the settings of --config, which is admin or the replica's own folder")
 	flags.StringVar(&p.Admin, "config", "",
 		"administrator's `FOLDER`, for an existing cluster (default: admin in --dir if you give that flag, or else SYNOD_CONFIG, or else admin)")
 	flags.IntVar(&p.first, "node", 0,
 		"`NUMBER` of the first new node (default: one above the highest number so far)")
-	c.MarkFlagsMutuallyExclusive("add", "move", "rebuild", "restore")
-	c.MarkFlagsMutuallyExclusive("node", "move", "rebuild", "restore")
+	c.MarkFlagsMutuallyExclusive("add", "move", "rebuild", "restore", "take-over")
+	c.MarkFlagsMutuallyExclusive("node", "move", "rebuild", "restore", "take-over")
 	return c
 }
 
@@ -120,7 +133,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 			"name a host for each node, as in `synod init 10.0.0.1 10.0.0.2 10.0.0.3`, or `synod init localhost localhost localhost` for one machine")
 	case p.Admin != "" && !p.Add:
 		return errors.New(
-			"--config needs --add, --move, --rebuild or --restore; choose the place of a new cluster with --dir")
+			"--config needs --add, --move, --rebuild, --restore or --take-over; choose the place of a new cluster with --dir")
 	case p.Add && !isSet("dir"):
 		p.Admin = cmp.Or(p.Admin, os.Getenv("SYNOD_CONFIG"))
 	}
@@ -158,7 +171,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 			paxos.MaxNodes-1, p.first, p.first+len(hosts)-1)
 	}
 
-	if p.New, err = placeMembers(p.Old, p.first, hosts); err != nil {
+	if p.New, err = p.placeNew(p.Old, p.first, hosts); err != nil {
 		return err
 	}
 	for _, m := range p.New {
@@ -178,6 +191,15 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 	}
 
 	return nil
+}
+
+// placeNew returns the nodes that this run adds to the existing ones.
+func (p *plan) placeNew(existing []member, first int, hosts []string) ([]member, error) {
+	members, err := placeMembers(existing, first, hosts)
+	for i := range members {
+		members[i].Replica = p.Replica
+	}
+	return members, err
 }
 
 // areValidNumbers reports whether count nodes can have the numbers that begin with first.
@@ -238,6 +260,9 @@ func (p *plan) All() []member {
 	slices.SortFunc(all, func(a, b member) int { return a.Number - b.Number })
 	return all
 }
+
+// Voters returns the nodes of All that are no replicas.
+func (p *plan) Voters() []member { return withoutReplicas(p.All()) }
 
 // Founds reports whether the new folders create their cluster.
 func (p *plan) Founds() bool { return len(p.Old) == 0 }

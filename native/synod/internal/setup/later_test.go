@@ -132,7 +132,7 @@ func TestFailedCopyIsLeftToTheOperator(t *testing.T) {
 	require.NoError(t, os.MkdirAll("blocked/revoked.crl", 0o700))
 	var d delivery
 	var out strings.Builder
-	d.add(&out, "admin/revoked.crl", member{1, "localhost", defaultPort}, "blocked", "")
+	d.add(&out, "admin/revoked.crl", member{Number: 1, Host: "localhost", port: defaultPort}, "blocked", "")
 	d.print(&out)
 	require.Regexp(t, "(?s)Warning: did not update blocked.*# copy admin", out.String())
 }
@@ -246,7 +246,7 @@ func FuzzMovedAddressStaysMoved(f *testing.F) {
 	for _, seed := range []string{"3=a:2380", "https://A:2379/", "[::]:2381", "unix:a", "a:9"} {
 		f.Add(seed, true)
 	}
-	from, to := member{3, "a", 2379}, member{3, "fd00::3", 5000}
+	from, to := member{Number: 3, Host: "a", port: 2379}, member{Number: 3, Host: "fd00::3", port: 5000}
 	f.Fuzz(func(t *testing.T, item string, isOwn bool) {
 		moved := moveAddress(item, from, to, isOwn)
 		require.Equal(t, moved, moveAddress(moved, from, to, isOwn))

@@ -39,6 +39,7 @@ func (p *plan) placeSubject(hosts []string) (member, error) {
 		return m, fmt.Errorf("host %q: %w", hosts[0], err)
 	}
 	m.Number = p.subject
+	m.Replica = p.Old[at].Replica
 	m.port = cmp.Or(m.port, p.Old[at].port)
 	others := slices.Delete(slices.Clone(p.Old), at, at+1)
 	if _, err = placeMembers(others, m.Number, []string{m.Client()}); err != nil &&

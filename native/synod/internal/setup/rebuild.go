@@ -114,14 +114,15 @@ func (p *plan) placeReplacements(hosts []string) (err error) {
 		p.New = []member{m}
 		return err
 	}
-	if len(hosts) == 0 || len(hosts) > len(p.Old) {
+	voters := withoutReplicas(p.Old)
+	if len(hosts) == 0 || len(hosts) > len(voters) {
 		return fmt.Errorf(
-			"--restore needs a host for each node, and at most the %d that the cluster has had; add any others later with --add",
-			len(p.Old))
+			"--restore needs a host for each voter, and at most the %d that the cluster has had; add any others later with --add",
+			len(voters))
 	}
 	p.New, err = placeMembers(nil, 1, hosts)
 	for i := range p.New {
-		p.New[i].Number = p.Old[i].Number // a gap in the numbers is a removed node
+		p.New[i].Number = voters[i].Number // a gap in the numbers is a removed node
 	}
 	return err
 }
@@ -207,6 +208,9 @@ func (p *plan) rewriteNode(m member) error {
 	}
 	return cli.EditSettings(dir, func(e cli.Editor) {
 		replaceMembers(e, p.All())
+		if m.Replica {
+			e.EditList("endpoint", func([]string) []string { return []string{m.Client()} })
+		}
 		if p.HistoryMinimum == "" {
 			e.Delete(minimumFlag) // a leftover copy must not turn it on again
 		}

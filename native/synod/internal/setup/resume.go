@@ -28,6 +28,7 @@ const (
 // A runNote is the content of the file runNoteName.
 type runNote struct {
 	Add     bool     `json:"add"`
+	Replica bool     `json:"replica,omitempty"`
 	Cluster string   `json:"cluster"`
 	Minimum string   `json:"minimum"`
 	First   int      `json:"first"` // the number of the first new node
@@ -46,6 +47,7 @@ func (p *plan) readNote() (note runNote, found bool) {
 func (p *plan) writeNote(hosts []string) error {
 	text, _ := json.Marshal(runNote{ // it cannot fail for this type
 		Add:     p.Add,
+		Replica: p.Replica,
 		Cluster: p.Cluster,
 		Minimum: p.HistoryMinimum,
 		First:   p.first,
@@ -58,16 +60,16 @@ func (p *plan) writeNote(hosts []string) error {
 // reports whether there is one.
 func (p *plan) resume(hosts []string, isSet func(flag string) bool) bool {
 	note, found := p.readNote()
-	isSameRun := found && note.Add == p.Add && note.Cluster == p.Cluster &&
-		note.Minimum == p.HistoryMinimum && slices.Equal(note.Hosts, hosts) &&
-		(!isSet("node") || note.First == p.first)
+	isSameRun := found && note.Add == p.Add && note.Replica == p.Replica &&
+		note.Cluster == p.Cluster && note.Minimum == p.HistoryMinimum &&
+		slices.Equal(note.Hosts, hosts) && (!isSet("node") || note.First == p.first)
 	if !isSameRun || !areValidNumbers(note.First, len(hosts)) {
 		return false
 	}
 
 	isNew := func(m member) bool { return m.Number >= note.First && m.Number < note.First+len(hosts) }
 	old := slices.DeleteFunc(slices.Clone(p.Old), isNew)
-	members, err := placeMembers(old, note.First, hosts)
+	members, err := p.placeNew(old, note.First, hosts)
 	if err != nil || slices.ContainsFunc(members, p.belongsToAnotherRun) {
 		return false
 	}

@@ -11,7 +11,13 @@ node: {{.Number}}
 # If you switch between them, move the data. Never run a node from a copy of this directory.
 data-dir: data
 
-{{if .Add -}}
+{{if .Replica -}}
+# This node copies the data from the nodes below, and serves clients, but never votes.
+replica: true
+join: true
+
+# The addresses of the nodes. Leave the list as it is when you add others.
+{{- else if .Add -}}
 # This node copies the data from these nodes, and votes after `synod member add {{.Number}}`.
 join: true
 {{- else if not .Founds -}}
@@ -62,7 +68,7 @@ auto-compaction-minimum: {{.}}
 # These let `synod status`, `synod backup` and the other commands use this folder too.
 endpoint:
   - "{{.Client}}"
-{{- range .All}}{{if ne .Number $.Number}}
+{{- range .Voters}}{{if and (ne .Number $.Number) (not $.Replica)}}
   - "{{.Client}}"
 {{- end}}{{end}}
 cacert: ca.crt

@@ -1,0 +1,72 @@
+package setup
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const votersEndpoints = "a:2379,[fd00::2]:2379,c:4000"
+
+func enterClusterWithReplica(t *testing.T) {
+	enterNewCluster(t)
+	require.NoError(t, runInit("--add --replica far"))
+}
+
+func TestOnlyAReplicasOwnFolderSendsCommandsToIt(t *testing.T) {
+	enterClusterWithReplica(t)
+	require.NoError(t, runInit("--add e"))
+
+	require.Subset(t, settingsOf(t, "node-4"),
+		map[string]string{"replica": "true", "endpoint": "far:2379"})
+	require.Equal(t, votersEndpoints+",e:2379", settingsOf(t, "admin")["endpoint"])
+	require.Equal(t, "e:2379,"+votersEndpoints, settingsOf(t, "node-5")["endpoint"])
+	for _, folder := range []string{"admin", "node-5"} {
+		require.NotContains(t, settingsOf(t, folder), "replica", "release 0.13 would refuse it")
+	}
+}
+
+func TestRebuiltReplicaStaysAReplica(t *testing.T) {
+	enterClusterWithReplica(t)
+	want := map[string]string{"replica": "true", "endpoint": "farther:2379"}
+	require.NoError(t, runInit("--rebuild 4 farther"))
+	require.Subset(t, settingsOf(t, "node-4"), want)
+
+	require.NoError(t, os.RemoveAll("node-4"))
+	require.NoError(t, runInit("--rebuild 4"))
+	require.Subset(t, settingsOf(t, "node-4"), want)
+}
+
+func TestRestoreMakesNoReplicaAVoter(t *testing.T) {
+	enterClusterWithReplica(t)
+	require.NoError(t, runInit("--add e"))
+	require.Error(t, runInit("--restore p q r s t"))
+	require.NoError(t, runInit("--restore p q r s"))
+	require.Equal(t, "1=p:2380,2=q:2380,3=r:2380,5=s:2380", settingsOf(t, "admin")["peers"])
+}
+
+func TestOnlyAReplicaTakesOver(t *testing.T) {
+	enterClusterWithReplica(t)
+	before := filesIn(t, ".")
+	for _, args := range []string{
+		"--take-over 1", "--take-over 9", "--take-over 4 host", "--take-over 4 --config node-1",
+		"--take-over 1 --config node-4", "--replica x", "--replica --rebuild 1",
+	} {
+		require.Error(t, runInit(args), args)
+	}
+	require.Equal(t, before, filesIn(t, "."))
+
+	require.NoError(t, os.Rename("node-4", "shipped"))
+	for _, folder := range []string{"admin", "shipped", "admin", "shipped"} { // it can be repeated
+		require.NoError(t, runInit("--take-over 4 --config "+folder))
+		settings := settingsOf(t, folder)
+		require.Subset(t, settings, map[string]string{"peers": "4=far:2380", "endpoint": "far:2379"})
+		require.NotContains(t, settings, "replica")
+		require.NotContains(t, settings, "join")
+	}
+
+	require.NoError(t, runInit("--add e"))
+	require.Subset(t, settingsOf(t, "node-5"),
+		map[string]string{"peers": "4=far:2380,5=e:2380", "endpoint": "e:2379,far:2379"})
+}
