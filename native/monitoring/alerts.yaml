@@ -65,7 +65,7 @@ groups:
             Run "synod status" to see which node started with an empty data directory. If you did not
             expect that, check that its volume is mounted.
       - alert: SynodNodeDoesNotVote
-        expr: synod_votes == 0
+        expr: synod_votes == 0 unless on (job, instance) synod_replica_lag_seconds
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -73,6 +73,25 @@ groups:
           description: >-
             Run "synod status", which says whether its disk is new or was replaced, and how it can get
             a vote. If the node was removed, shut it down.
+      # A voter that is cut off misses the replica too, so all of them must agree.
+      - alert: SynodReplicaAway
+        expr: min by (job, peer) (synod_replica_away) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replica {{ $labels.peer }} of {{ $labels.job }} is away, so it gets no new writes"
+          description: >-
+            Start it, and check the network in both directions. If it is gone for good, run "synod
+            member remove {{ $labels.peer }}".
+      - alert: SynodReplicaBehind
+        expr: synod_replica_lag_seconds > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replica {{ $labels.instance }} may lack the writes of the last {{ $value | humanizeDuration }}"
+          description: >-
+            Run "synod status". If the replica has contact with the voters, check its disk, and whether
+            its link can carry the cluster's writes.
       - alert: SynodRivalCluster
         expr: max without (name, severity) (synod_condition{name=~"rival|stopped_by_rival"}) == 1
         labels: {severity: critical}
@@ -133,7 +152,7 @@ groups:
           summary: "{{ $labels.instance }} has found a damaged file"
           description: The node repairs the file automatically, and logs when it is done. Check the disk.
       - alert: SynodNodeCatchesUp
-        expr: synod_catching_up > 0
+        expr: synod_catching_up > 0 unless on (job, instance) synod_replica_lag_seconds
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -216,7 +235,9 @@ groups:
             Check for slow disks or network links, or raise --election. If only one node reports
             this, it keeps losing contact with the leader.
       - alert: SynodNodeFallsBehind
-        expr: synod_peer_behind_slots > 10000 and on (job, instance) synod_leads == 1
+        expr: >-
+          synod_peer_behind_slots > 10000 and on (job, instance) synod_leads == 1
+          unless on (job, instance, peer) synod_replica_away
         for: 5m
         labels: {severity: warning}
         annotations:

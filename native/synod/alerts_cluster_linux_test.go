@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -98,9 +99,9 @@ func freezeLeaders(s *scraper) {
 
 // startWithAThinLink starts a cluster in which node 1 leads, and linkRate limits only the links of
 // node 3.
-func startWithAThinLink(s *scraper) (c *loadedCluster, startNode3 func()) {
+func startWithAThinLink(s *scraper) (c *loadedCluster, startNode3 func(flags ...string)) {
 	c = &loadedCluster{processCluster: newAlertCluster(s.t)}
-	start := func(n int) {
+	start := func(n int, flags ...string) {
 		var peers []string
 		for i, a := range c.addrs {
 			switch {
@@ -111,13 +112,61 @@ func startWithAThinLink(s *scraper) (c *loadedCluster, startNode3 func()) {
 			}
 			peers = append(peers, fmt.Sprint(i+1, "=", a.peer))
 		}
-		c.start(n, "--peers", strings.Join(peers, ","))
+		c.start(n, append(flags, "--peers", strings.Join(peers, ","))...)
 	}
 	for n := 1; n <= clusterSize; n++ {
 		start(n)
 	}
 	startScraped(s, c.processCluster).lead(1)
-	return c, func() { start(3) }
+	return c, func(flags ...string) { start(3, flags...) }
+}
+
+// startWithAReplica is like startWithAThinLink, but node 3 is a replica.
+func startWithAReplica(s *scraper) (c *loadedCluster, startReplica func()) {
+	c, startNode3 := startWithAThinLink(s)
+	c.member(1, "remove", "3", "--wait", "50s")
+	c.kill(3)
+	require.NoError(s.t, os.RemoveAll(c.dataDir(3)))
+	startNode3("--replica")
+	c.awaitHealthy()
+	s.expectAfter(16 * time.Minute)
+	return c, func() { startNode3("--replica") }
+}
+
+func stopAReplica(s *scraper) {
+	c, startReplica := startWithAReplica(s)
+	awaitAway := func(want float64) {
+		c.eventually("the voters to notice", func() bool {
+			const away = `synod_replica_away{peer="3"}`
+			return c.metric(1, away) == want && c.metric(2, away) == want
+		})
+	}
+
+	c.kill(3)
+	awaitAway(1)
+	s.expectAfter(2*time.Minute, "SynodReplicaAway 3", "SynodNodeDown 3")
+	startReplica()
+	awaitAway(0)
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func outrunAReplica(s *scraper) {
+	c, _ := startWithAReplica(s)
+	lag := func() float64 { return c.metric(3, "synod_replica_lag_seconds") }
+
+	c.linkRate.Store(thinLinkRate)
+	client := c.client(1)
+	for range 1000 {
+		put(s.t, client, "k", strings.Repeat("v", 20_000))
+	}
+	c.eventually("the replica to fall behind", func() bool { return lag() > 15 })
+	s.expectAfter(11*time.Minute, "SynodReplicaBehind 3")
+
+	c.linkRate.Store(0)
+	c.eventually("the replica to catch up", func() bool { return lag() < 3 })
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
 }
 
 const thinLinkRate = 100_000 // bytes per second

@@ -43,6 +43,8 @@ var alertCases = map[string]func(*scraper){
 	"SynodWritesOnOneDisk":       outrunTheWitness,
 	"SynodManyElections":         freezeLeaders,
 	"SynodNodeFallsBehind":       outrunAThinLink,
+	"SynodReplicaAway":           stopAReplica,
+	"SynodReplicaBehind":         outrunAReplica,
 	"SynodSlowDisk":              slowADisk,
 	"SynodRequestsFail":          missDeadlines,
 	"SynodOverloaded":            overloadANode,
