@@ -255,8 +255,12 @@ func (v *accountView) isSilentLeader(id paxos.NodeID, silence interval) bool {
 	isReplaced := slices.ContainsFunc(v.reigns, func(r *reign) bool {
 		return r.life.id != id && interval{r.campaignedAt, r.from}.overlaps(v.around(silence.to))
 	})
-	return isReplaced && v.leadsDuring(id, v.around(silence.from)) &&
-		!v.heard(0, id, interval{silence.from + margin, silence.to - margin})
+	// A replica measures no silence, and a backlog of entries may still be reaching it.
+	isHeard := slices.ContainsFunc(v.lives, func(l *processLife) bool {
+		return l.id != v.world.replicas.node &&
+			v.heard(l.id, id, interval{silence.from + margin, silence.to - margin})
+	})
+	return isReplaced && v.leadsDuring(id, v.around(silence.from)) && !isHeard
 }
 
 // hadNoLeader checks that no write has succeeded during an outage. It also checks that the outage is

@@ -15,7 +15,7 @@
 // suddenly or gradually, limited in bandwidth, or cut in one or both directions. Connections are
 // reset, and their handshakes are delayed. Clients overload a node. Members are added, removed and
 // replaced. Replaced disks come back, and two machines claim one node number. Some clusters span
-// several sites, with near and far links.
+// several sites, with near and far links, and some have a replica.
 //
 // Files are damaged in each of the ways that [DamageKinds] lists, on any number of nodes, whether
 // they are running or stopped. A page cache can hide the damage. A random run avoids damage that
@@ -43,6 +43,9 @@
 // A fifth (accountoracle.go) reads the timeline and the account that `synod trace` would give of the
 // run, also with skewed clocks and missing recordings. No band may be false. With all recordings,
 // both must show each new leader, and each death, long pause and long cut that has left evidence.
+//
+// A sixth (replica.go) checks that a replica never gets a vote, and never claims to be more recent
+// than it is. After the last fault, it must be reported as healthy.
 //
 // # Overload
 //

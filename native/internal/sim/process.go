@@ -30,6 +30,8 @@ type Machine struct {
 	wasVoter            bool // the node was a voter when it last served
 	inLongOutage        bool // the node stays down for as long as the others must serve without it
 
+	declaresReplica bool // the node has the setting, whether or not its number is a voter's
+
 	succession         diskSuccession
 	newestSnapshotSent paxos.Slot // of those whose data a peer has sent to this machine
 

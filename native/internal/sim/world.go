@@ -40,6 +40,7 @@ type World struct {
 	replacements replacementOracle
 	divergence   divergenceOracle
 	oldVotes     oldVoteOracle
+	replicas     replicaOracle
 	truth        *groundTruth // nil unless Options.ChecksAccount is set
 
 	foreignDirs func() []*memfs.Disk // directories of another cluster; only in the enumeration

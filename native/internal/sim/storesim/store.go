@@ -100,6 +100,9 @@ func (w *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Conf
 // OffersAutoReplace implements sim.DiskReplacer.
 func (*kvWorkload) OffersAutoReplace() {}
 
+// OffersReplicas implements sim.ReplicaHost.
+func (*kvWorkload) OffersReplicas() {}
+
 // RestartsAfterWriteErrors implements sim.SelfRestarter.
 func (*kvWorkload) RestartsAfterWriteErrors() {}
 

@@ -70,6 +70,10 @@ func TestSeedsWithSeveralNodesPass(t *testing.T) {
 	runSeedsWith(t, 80, func(p sim.Plan) bool { return p.Nodes >= 3 })
 }
 
+func TestSeedsWithAReplicaPass(t *testing.T) {
+	runSeedsWith(t, 600, func(p sim.Plan) bool { return p.Replica })
+}
+
 func TestSeedsWithDivergencePass(t *testing.T) {
 	runSeedsWith(t, 300, func(p sim.Plan) bool { return p.Diverges })
 }
