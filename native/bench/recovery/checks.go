@@ -154,7 +154,7 @@ func (r *round) checkVotesAndData(ctx context.Context, h *history) error {
 	for i := range r.Hosts {
 		r.Kill(i)
 	}
-	if err := r.startNodes(ctx, r.votersExcept()); err != nil {
+	if err := r.startNodes(ctx, r.hostsExcept()); err != nil {
 		return err
 	}
 	if err := errors.Join(forEach(r.nodes(), checkData), r.handleExits(ctx)); err != nil {
@@ -166,7 +166,7 @@ func (r *round) checkVotesAndData(ctx context.Context, h *history) error {
 // checkVotes freezes as many voters as the cluster can spare, so that a write needs the votes of
 // all the others. Each voter takes its turn, which also tests the links between followers.
 func (r *round) checkVotes(ctx context.Context) error {
-	voters := len(r.Hosts)
+	voters := r.countVoters()
 	for first := range voters {
 		var frozen []int
 		for n := range voters / 2 {
@@ -175,7 +175,7 @@ func (r *round) checkVotes(ctx context.Context) error {
 		if err := r.suspend(ctx, frozen); err != nil {
 			return err
 		}
-		running := r.votersExcept(frozen...)
+		running := r.hostsExcept(frozen...)
 		err := r.awaitWrite(ctx, running[0], slowLimit) // A witness is never the first.
 		if err := errors.Join(err, r.signal(frozen, syscall.SIGCONT)); err != nil {
 			return fmt.Errorf("one of the nodes %v does not vote: %w", numbers(running), err)

@@ -124,7 +124,7 @@ func (b *benchRunner) runRow(ctx context.Context, w *row) {
 	for n := 0; n < w.rounds*len(b.systems) && ctx.Err() == nil; n++ {
 		number := n / len(b.systems)
 		system := b.systems[n%len(b.systems)]
-		if system == "etcd" && w.setup.has(withWitness|withPreviousLeader) {
+		if system == "etcd" && w.setup.has(withWitness|withPreviousLeader|withReplica) {
 			continue
 		}
 

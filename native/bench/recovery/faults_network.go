@@ -26,12 +26,12 @@ func (r *round) rule(from, to []int, action string) string {
 
 // outgoing returns a rule for all packets from the victims.
 func (r *round) outgoing(action string) string {
-	return r.rule(r.victims, r.votersExcept(), action)
+	return r.rule(r.victims, r.hostsExcept(), action)
 }
 
 // incoming returns a rule for all packets to the victims.
 func (r *round) incoming(action string) string {
-	return r.rule(r.votersExcept(), r.victims, action)
+	return r.rule(r.hostsExcept(), r.victims, action)
 }
 
 // filter applies rules until the end of the fault, and waits until they have caught a packet.
@@ -99,7 +99,7 @@ func (r *round) reject(ctx context.Context) (func() error, error) {
 
 // split separates the victims from the other voters, but not from each other.
 func (r *round) split(ctx context.Context) (func() error, error) {
-	others := r.votersExcept(r.victims...)
+	others := r.hostsExcept(r.victims...)
 	return r.cutOff(ctx, r.rule(r.victims, others, drop), r.rule(others, r.victims, drop))
 }
 

@@ -42,16 +42,17 @@ func shows(alert string, causes ...health.Name) symptom {
 }
 
 var (
-	nodeDown   = shows("SynodNodeDown", health.NodeDown)
-	allDown    = shows("SynodNodeDown")
-	noLeader   = shows("SynodNoLeader", health.NoLeader)
-	nodeCutOff = shows("SynodNoLeader|SynodNodeCannotServe", health.LinkBroken)
-	linkBroken = shows("SynodLinkBroken", health.LinkBroken)
-	linksSlow  = symptom{note: health.LinkSlow}
-	stalled    = shows("SynodDiskStalled", health.DiskStalled)
-	unwritable = shows("SynodDiskUnwritable", health.DiskUnwritable)
-	storeFull  = shows("SynodAlarm", health.AlarmNoSpace)
-	diskFull   = shows("SynodDiskFull", health.DiskFull, health.DiskNearlyFull,
+	nodeDown    = shows("SynodNodeDown", health.NodeDown)
+	allDown     = shows("SynodNodeDown")
+	noLeader    = shows("SynodNoLeader", health.NoLeader)
+	nodeCutOff  = shows("SynodNoLeader|SynodNodeCannotServe", health.LinkBroken)
+	linkBroken  = shows("SynodLinkBroken", health.LinkBroken)
+	replicaAway = shows("SynodReplicaAway", health.ReplicaAway)
+	linksSlow   = symptom{note: health.LinkSlow}
+	stalled     = shows("SynodDiskStalled", health.DiskStalled)
+	unwritable  = shows("SynodDiskUnwritable", health.DiskUnwritable)
+	storeFull   = shows("SynodAlarm", health.AlarmNoSpace)
+	diskFull    = shows("SynodDiskFull", health.DiskFull, health.DiskNearlyFull,
 		health.NeededDiskFull, health.ClusterOutOfSpace)
 )
 
@@ -96,7 +97,7 @@ func (r *round) status(ctx context.Context) (a health.Assessment, err error) {
 func (r *round) awaitNoTrouble(ctx context.Context, what string) error {
 	return r.awaitReport(ctx, what, func() error {
 		a, err := r.status(ctx)
-		if err == nil && (!a.Healthy || a.Survives != len(r.Hosts)/2) {
+		if err == nil && (!a.Healthy || a.Survives != r.countVoters()/2) {
 			err = fmt.Errorf("it survives %d failures: %q %q", a.Survives, a.Problems, a.Notes)
 		}
 		return errors.Join(err, forEach(r.nodes(), func(i int) error {

@@ -212,13 +212,25 @@ func (r *round) chooseVictims(ctx context.Context) (err error) {
 		return err
 	}
 	for _, distance := range r.row.hits {
-		r.victims = append(r.victims, (r.leader+distance)%r.Size())
+		if distance == replicaDistance {
+			r.victims = append(r.victims, r.Size()-1)
+		} else {
+			r.victims = append(r.victims, (r.leader+distance)%min(r.Size(), r.countVoters()))
+		}
 	}
 	return nil
 }
 
-// votersExcept returns all other voters, including a witness.
-func (r *round) votersExcept(some ...int) (others []int) {
+// countVoters returns the number of voters, including a witness.
+func (r *round) countVoters() int {
+	if r.LastIsReplica {
+		return len(r.Hosts) - 1
+	}
+	return len(r.Hosts)
+}
+
+// hostsExcept returns all other hosts, including that of a witness or a replica.
+func (r *round) hostsExcept(some ...int) (others []int) {
 	for i := range r.Hosts {
 		if !slices.Contains(some, i) {
 			others = append(others, i)

@@ -29,6 +29,7 @@ const (
 	withExt4       // on a loop device
 	withXFS        // likewise
 	withNameServers
+	withReplica // as a fourth node
 )
 
 // has reports whether s includes any of the options.
@@ -91,6 +92,10 @@ func (cl *cluster) createHosts(s setup) (err error) {
 	size := servers.Nodes
 	if s.has(withFiveNodes) {
 		size = 5
+	}
+	if s.has(withReplica) {
+		cl.LastIsReplica = true
+		size++
 	}
 
 	if err := os.MkdirAll(cl.Dir, 0o700); err != nil {

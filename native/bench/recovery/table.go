@@ -26,12 +26,16 @@ type beginFunc func(*round, context.Context) (end func() error, err error)
 // victims lists the voters that a fault hits, by their distance from the leader.
 type victims []int
 
+// replicaDistance stands for the replica in a list of victims.
+const replicaDistance = -1
+
 var (
 	theLeader         = victims{0}
 	oneFollower       = victims{1}
 	twoFollowers      = victims{1, 2}
 	leaderAndFollower = victims{0, 1}
 	allThree          = victims{0, 1, 2}
+	theReplica        = victims{replicaDistance}
 	allFive           = victims{0, 1, 2, 3, 4}
 )
 
@@ -446,6 +450,39 @@ var faults = []fault{
 		hits:   theLeader,
 		length: 15 * sec,
 		setup:  withWitness | withTLS,
+		shows:  noLeader,
+	},
+	{
+		name:   "replica-kill",
+		begin:  (*round).kill,
+		hits:   theReplica,
+		length: 3 * sec,
+		limit:  slowLimit,
+		setup:  withReplica,
+		shows:  replicaAway,
+	},
+	{
+		name:  "replica-empty",
+		begin: (*round).wipe,
+		hits:  theReplica,
+		limit: slowLimit,
+		setup: withReplica | withAutoReplace,
+	},
+	{
+		name:   "replica-cut",
+		begin:  (*round).isolate,
+		hits:   theReplica,
+		length: 15 * sec,
+		setup:  withReplica | withTLS,
+		shows:  replicaAway,
+	},
+	{
+		name:   "replica-kill-voters",
+		begin:  (*round).kill,
+		hits:   allThree,
+		length: 3 * sec,
+		limit:  slowLimit,
+		setup:  withReplica,
 		shows:  noLeader,
 	},
 	{

@@ -58,6 +58,8 @@ type Cluster struct {
 	// WitnessSecret names the file with a witness's secret. If it is set, the last of the Hosts
 	// runs a witness instead of a node, which needs Certs. The caller adds it to the cluster.
 	WitnessSecret string
+	// LastIsReplica makes the last node a replica, which the others do not have among their peers.
+	LastIsReplica bool
 	// Links are the addresses that the nodes dial to reach each other. If Links is nil, they dial
 	// each other's peer ports directly.
 	Links []string
@@ -93,6 +95,9 @@ func (cl *Cluster) Size() int {
 	}
 	return cmp.Or(len(cl.Hosts), Nodes)
 }
+
+// IsReplica reports whether node i is a replica.
+func (cl *Cluster) IsReplica(i int) bool { return cl.LastIsReplica && i == cl.Size()-1 }
 
 // Peer returns the address on which node i listens for peers. Nodes are indexed from 0.
 func (cl *Cluster) Peer(i int) string {
@@ -148,6 +153,9 @@ func (cl *Cluster) commandLine(i int) []string {
 	}
 
 	line := slices.Concat([]string{program}, cl.serverArgs(i, cl.DataDir(i)), cl.tlsFlags(i), flags)
+	if cl.IsReplica(i) {
+		line = append(line, "--replica")
+	}
 	if cl.SyncDelay > 0 {
 		line = append(cl.delaySyncs(), line...)
 	}
@@ -195,8 +203,10 @@ func (cl *Cluster) serverArgs(i int, dir string) []string {
 	number := strconv.Itoa(i + 1)
 	peers := func(scheme string) string {
 		var all []string
-		for i := range cl.Size() {
-			all = append(all, strconv.Itoa(i+1)+"="+scheme+cl.Link(i))
+		for peer := range cl.Size() {
+			if peer == i || !cl.IsReplica(peer) {
+				all = append(all, strconv.Itoa(peer+1)+"="+scheme+cl.Link(peer))
+			}
 		}
 		return strings.Join(all, ",")
 	}
