@@ -39,6 +39,19 @@ func (t *Times) selectRevisions(ctx context.Context, now int64) (clock *revtime.
 	return clock, s
 }
 
+// describe returns the period as the end of a sentence, or "" if there is none. It includes the
+// dates, because a bare time of day may have meant yesterday.
+func (t *Times) describe() (text string) {
+	const layout = time.DateTime + " MST"
+	if !t.Since.IsZero() {
+		text += " since " + t.Since.Local().Format(layout)
+	}
+	if !t.Until.IsZero() {
+		text += " until " + t.Until.Local().Format(layout)
+	}
+	return text
+}
+
 // HistoryOptions selects the versions of a [History].
 type HistoryOptions struct {
 	Key      string

@@ -48,13 +48,10 @@ func (h *History) Print(out io.Writer) {
 		subject = describePrefix(h.Key)
 	}
 
-	switch {
-	case len(h.versions) > 0:
+	if len(h.versions) > 0 {
 		h.printTable(out)
-	case h.Since.IsZero() && h.Until.IsZero():
-		fmt.Fprintf(out, "The remaining history has no version of %s.\n", subject)
-	default:
-		fmt.Fprintf(out, "The remaining history has no version of %s from that period.\n", subject)
+	} else {
+		fmt.Fprintf(out, "The remaining history has no version of %s%s.\n", subject, h.Times.describe())
 	}
 
 	// A list that ends before the compaction has lost nothing to it yet.

@@ -137,6 +137,20 @@ func TestHistoryShowsAnyValueAsText(t *testing.T) {
 	}
 }
 
+func TestEmptyListingNamesItsPeriod(t *testing.T) {
+	w := newWorld(1)
+	times := Times{Until: time.Unix(1_800_000_000, 0)}
+	h, err := ReadHistory(t.Context(), w, HistoryOptions{Key: "/absent", Times: times})
+	require.NoError(t, err)
+	l, err := List(t.Context(), w, Options{Prefix: "/absent", Times: times}, false)
+	require.NoError(t, err)
+
+	var text strings.Builder
+	h.Print(&text)
+	l.Print(&text)
+	require.Equal(t, 2, strings.Count(text.String(), times.Until.Format(time.DateTime)))
+}
+
 func TestPeriodSelectsTheVersionsThatMayLieInIt(t *testing.T) {
 	w := newWorld(1)
 	start := time.Unix(1_800_000_000, 0)

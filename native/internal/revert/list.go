@@ -55,6 +55,7 @@ type Listing struct {
 	total     change
 	complete  bool     // list every revision by itself
 	all       []change // only if complete is set
+	times     Times
 	clock     *revtime.Clock
 	selected  span // the revisions that Options.Times selects
 	now       int64
@@ -65,7 +66,7 @@ type Listing struct {
 // List reads the history of o.Prefix from the cluster, and any older history from o.Backup. If
 // complete is set, the listing has every revision that wrote under the prefix.
 func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, error) {
-	l := &Listing{prefix: o.Prefix, complete: complete}
+	l := &Listing{prefix: o.Prefix, complete: complete, times: o.Times}
 	w := watchOf(o.Prefix)
 	backup := o.Backup
 	var err error
@@ -183,7 +184,7 @@ func (l *Listing) changes() []change {
 func (l *Listing) Print(out io.Writer) {
 	if l.total.revisions == 0 {
 		fmt.Fprintf(out, "The remaining history has no change to %s%s.\n", describePrefix(l.prefix),
-			l.describePeriod())
+			l.times.describe())
 	} else {
 		l.printTable(out)
 	}

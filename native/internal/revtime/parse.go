@@ -13,16 +13,8 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 		return now.Add(-ago.Abs()), nil
 	}
 
-	for _, layout := range []string{"15:04", "15:04:05"} {
-		if clock, err := time.Parse(layout, text); err == nil {
-			hour, minute, second := clock.Clock()
-			year, month, day := now.Date()
-			t := time.Date(year, month, day, hour, minute, second, 0, now.Location())
-			if t.After(now) {
-				t = t.AddDate(0, 0, -1)
-			}
-			return t, nil
-		}
+	if t, ok := parseTimeOfDay(text, now); ok {
+		return t, nil
 	}
 
 	for _, layout := range []string{
@@ -36,4 +28,30 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf(
 		"%.40q is not a time; write a duration like 90m, a time like 14:00, or a date like '2027-01-31 14:00'",
 		text)
+}
+
+// ParseEnd is ParseTime for the end of a period that begins at since. A time of day may also be in
+// the next hours, because the period from 13:55 to 14:05 has not ended yet at 14:02.
+func ParseEnd(text string, since, now time.Time) (time.Time, error) {
+	const lookahead = 12 * time.Hour // a later end is more likely to have been swapped with the start
+	if last, ok := parseTimeOfDay(text, now); ok && last.Before(since) {
+		now = now.Add(lookahead)
+	}
+	return ParseTime(text, now)
+}
+
+// parseTimeOfDay returns the last time up to now at which the clock showed text.
+func parseTimeOfDay(text string, now time.Time) (t time.Time, ok bool) {
+	for _, layout := range []string{"15:04", "15:04:05"} {
+		if clock, err := time.Parse(layout, text); err == nil {
+			hour, minute, second := clock.Clock()
+			year, month, day := now.Date()
+			t = time.Date(year, month, day, hour, minute, second, 0, now.Location())
+			if t.After(now) {
+				t = t.AddDate(0, 0, -1)
+			}
+			return t, true
+		}
+	}
+	return t, false
 }

@@ -42,7 +42,7 @@ func (f *periodFlags) parse(now time.Time) (t revert.Times, err error) {
 		}
 	}
 	if f.until != "" {
-		if t.Until, err = revtime.ParseTime(f.until, now); err != nil {
+		if t.Until, err = revtime.ParseEnd(f.until, t.Since, now); err != nil {
 			return t, fmt.Errorf("--until: %w", err)
 		}
 		if t.Until.Before(t.Since) {
