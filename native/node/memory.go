@@ -26,8 +26,10 @@ const (
 	// gapPatience is how long a busy node leaves large gaps for new values to fill. It is longer
 	// than the five minutes between two compactions by Kubernetes.
 	gapPatience = 10 * paxos.Time(time.Minute)
-	// repackRetryDelay follows a repack that a snapshot or a long read has interrupted.
-	repackRetryDelay = 5 * paxos.Time(time.Second)
+	// A delay follows a repack that a snapshot or a long read has interrupted. It doubles each time,
+	// because every attempt costs a collection.
+	minRepackRetryDelay = 5 * paxos.Time(time.Second)
+	maxRepackRetryDelay = 8 * minRepackRetryDelay
 
 	// The process is idle once it has allocated at most maxIdleAllocBytes per idleCheckInterval for
 	// idleDelay.
@@ -74,6 +76,7 @@ type memoryPlanner struct {
 	peakFootprint int64      // of the store and its gaps, while those were small
 	smallGapsAt   paxos.Time // when the gaps were last small
 	nextRepackAt  paxos.Time
+	retryDelay    paxos.Time // 0 unless the last repack was interrupted
 
 	checkedAt        paxos.Time // the start of the current idleCheckInterval
 	allocatedAtCheck int64
@@ -150,11 +153,14 @@ func (p *memoryPlanner) releaseIsDue(s *memoryState) bool {
 func (p *memoryPlanner) finish(chore memoryChore, began, now paxos.Time, complete bool) {
 	switch chore {
 	case repackChore:
-		p.storeShrank = true
 		p.gaps = gapMeter{}
-		if !complete {
-			p.nextRepackAt = now + repackRetryDelay
+		if complete {
+			p.storeShrank = true
+			p.retryDelay = 0
+		} else {
+			p.retryDelay = min(max(2*p.retryDelay, minRepackRetryDelay), maxRepackRetryDelay)
 		}
+		p.nextRepackAt = now + p.retryDelay
 	case releaseChore:
 		p.wasBusy = false
 		p.storeShrank = false
@@ -221,7 +227,7 @@ func (n *Node) runMemoryChore(chore memoryChore) (complete bool) {
 	case collectChore:
 		runtime.GC()
 	case repackChore:
-		return n.repackIfWorthwhile(n.engine.Context()) == nil
+		return !n.originalsAreStillInUse() && n.repackIfWorthwhile(n.engine.Context()) == nil
 	case releaseChore:
 		n.Trim()
 		runtime.GC() // pooled buffers survive the first collection

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/synodlab/synod/core/paxos"
 )
 
 const (
@@ -37,6 +39,15 @@ type repacker struct {
 	// lastingGaps is the size of the gaps after the last repack. They are not the store's, so
 	// another repack would not close them either.
 	lastingGaps atomic.Int64
+	// stalled describes the last repack, if it gave up because the originals stayed in use.
+	stalled *stalledRepack
+}
+
+// A stalledRepack has left copies in memory beside their originals.
+type stalledRepack struct {
+	at         paxos.Time
+	storeBytes int64 // when it began
+	freedBelow int64 // the live heap at which the originals count as freed
 }
 
 // closableGaps notes the size of the heap's gaps, and returns the part that a repack may close.
@@ -56,12 +67,35 @@ func (r *repacker) measureHeap() heapUsage {
 	return measureHeap()
 }
 
+// originalsAreStillInUse reports whether the last repack has stalled, and whatever stalled it seems
+// to go on. Another repack would then add more copies, until the whole store is in memory twice.
+func (n *Node) originalsAreStillInUse() bool {
+	r := &n.repacker
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	// The heap may have grown for good, so the wait has to end.
+	if r.stalled == nil || n.cfg.Now()-r.stalled.at >= gapPatience {
+		return false
+	}
+	return n.liveBytesWithoutGrowth(r.stalled.storeBytes) > r.stalled.freedBelow
+}
+
+// liveBytesWithoutGrowth measures the live heap, less the growth of the store from storeBytes.
+func (n *Node) liveBytesWithoutGrowth(storeBytes int64) int64 {
+	live := n.repacker.measureHeap().live
+	now := n.Stats()
+	added := max(quotaUsedBytes(&now)-storeBytes, 0)
+	return live - 2*added // a new value is also among the recent commands
+}
+
 // repackIfWorthwhile moves the store's values closer together, unless that would free little.
 func (n *Node) repackIfWorthwhile(ctx context.Context) error {
 	r := &n.repacker
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	r.stalled = nil
 	before := r.measureHeap()
 	if r.closableGaps(before.gaps) < max(minRepackGainBytes, before.live/repackGainDivisor) {
 		return nil
@@ -84,16 +118,12 @@ func (n *Node) repack(ctx context.Context, liveBytes int64) error {
 	generation := m.storeGeneration.Load()
 	clone := m.cloneStore()
 	stats := clone.Stats()
+	storeBytes := quotaUsedBytes(&stats)
 	batchBytes := max(liveBytes/repackBatches, minRepackBatchBytes)
 
 	// The list of the versions to move takes a pointer for each.
 	allowedBytes := liveBytes + 8*stats.Versions + maxPinnedBatches*batchBytes
-	originalsAreFreed := func() bool {
-		live := n.repacker.measureHeap().live
-		now := n.Stats()
-		added := max(quotaUsedBytes(&now)-quotaUsedBytes(&stats), 0)
-		return live <= allowedBytes+2*added // a new value is also among the recent commands
-	}
+	originalsAreFreed := func() bool { return n.liveBytesWithoutGrowth(storeBytes) <= allowedBytes }
 	interruption := func() error {
 		// The remaining steps would keep the old store's values in memory beside the new ones.
 		if m.storeGeneration.Load() != generation {
@@ -110,6 +140,11 @@ func (n *Node) repack(ctx context.Context, liveBytes int64) error {
 
 		for pauses := 0; endsBatch && interruption() == nil && !originalsAreFreed(); pauses++ {
 			if pauses == maxRepackPauses {
+				n.repacker.stalled = &stalledRepack{
+					at:         n.cfg.Now(),
+					storeBytes: storeBytes,
+					freedBelow: liveBytes + maxPinnedBatches*batchBytes/2,
+				}
 				return errStoreInUse
 			}
 			_ = n.engine.Wait(ctx, nil, firstRepackPause<<pauses) // interruption reports a stop

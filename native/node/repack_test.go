@@ -143,6 +143,29 @@ func TestRepackThatGivesUpIsTriedAgain(t *testing.T) {
 	})
 }
 
+func TestRetriedRepackCopiesNothingWhileTheOriginalsAreInUse(t *testing.T) {
+	for name, unblock := range map[string]func(*fakeHeap){
+		"they are freed":     func(heap *fakeHeap) { heap.live.Store(0) },
+		"the heap has grown": func(*fakeHeap) { time.Sleep(time.Duration(gapPatience)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRepackableNode(t, func(t *testing.T, n *quietNode, heap *fakeHeap) {
+				heap.afterFirst = func() { heap.live.Store(200 << 20) }
+				require.False(t, n.runMemoryChore(repackChore))
+				heap.afterFirst = func() {}
+
+				moved := countMovedValues(n.Node)
+				require.False(t, n.runMemoryChore(repackChore))
+				require.Zero(t, moved())
+
+				unblock(heap)
+				require.True(t, n.runMemoryChore(repackChore))
+				require.Positive(t, moved())
+			})
+		})
+	}
+}
+
 func TestRepackEndsWhenASnapshotReplacesTheStore(t *testing.T) {
 	withRepackableNode(t, func(t *testing.T, n *quietNode, heap *fakeHeap) {
 		require.NoError(t, n.AwaitCompaction(t.Context()))
