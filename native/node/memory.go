@@ -18,9 +18,10 @@ const (
 	// Gaps are large from minLargeGapBytes, and from 1/largeGapDivisor of the live heap.
 	minLargeGapBytes = 32 << 20
 	largeGapDivisor  = 4
-	// Gaps of more than maxGapsPerStoreByte times the store's largest size belong to the program
-	// that embeds the node.
+	// Gaps of more than maxGapsPerStoreByte times the store's largest size are not the store's.
 	maxGapsPerStoreByte = 16
+	// A byte that the store frees, as the quota counts it, leaves at most maxGapsPerFreedByte.
+	maxGapsPerFreedByte = 2
 	// With large gaps, the store and its gaps may grow by growthMarginBytes before a repack.
 	growthMarginBytes = 8 << 20
 	// gapPatience is how long a busy node leaves large gaps for new values to fill. It is longer
@@ -71,6 +72,8 @@ type memoryPlanner struct {
 
 	peakSinceCollection int64 // the largest size of the store since the last collectChore
 	peakStoreBytes      int64 // its largest size ever
+	lastStoreBytes      int64 // its size in the last sample
+	freedSinceRepack    int64 // the sum of its decreases since the last complete repack
 
 	gaps          gapMeter
 	peakFootprint int64      // of the store and its gaps, while those were small
@@ -90,6 +93,9 @@ type memoryPlanner struct {
 func (p *memoryPlanner) plan(s *memoryState) memoryChore {
 	p.peakSinceCollection = max(p.peakSinceCollection, s.storeBytes)
 	p.peakStoreBytes = max(p.peakStoreBytes, s.storeBytes)
+	p.freedSinceRepack += max(p.lastStoreBytes-s.storeBytes, 0)
+	p.lastStoreBytes = s.storeBytes
+
 	idle := p.noteAllocations(s)
 	repackIsDue := p.noteGaps(s, idle)
 
@@ -126,6 +132,10 @@ func (p *memoryPlanner) noteGaps(s *memoryState, idle bool) bool {
 	if idle {
 		gaps = s.heap.gaps // nothing is going to fill them
 	}
+	// The gaps of the program that embeds the node return after each of its collections.
+	if !p.ownsProcess {
+		gaps = min(gaps, maxGapsPerFreedByte*p.freedSinceRepack)
+	}
 	footprint := s.storeBytes + gaps
 
 	large := gaps >= max(minLargeGapBytes, s.heap.live/largeGapDivisor)
@@ -156,6 +166,7 @@ func (p *memoryPlanner) finish(chore memoryChore, began, now paxos.Time, complet
 		p.gaps = gapMeter{}
 		if complete {
 			p.storeShrank = true
+			p.freedSinceRepack = 0
 			p.retryDelay = 0
 		} else {
 			p.retryDelay = min(max(2*p.retryDelay, minRepackRetryDelay), maxRepackRetryDelay)

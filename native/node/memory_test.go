@@ -82,6 +82,7 @@ func TestBusyNodeRepacksOnlyIfNewValuesDoNotFillTheGaps(t *testing.T) {
 
 func TestGapsOfOrdinaryGarbageCauseNoRepack(t *testing.T) {
 	r := newPlannerRun(100)
+	r.ownsProcess = true
 	chores := r.run(30, func(r *plannerRun) {
 		r.beBusy()
 		r.storeBytes += 1 << 20
@@ -116,6 +117,18 @@ func TestEmbeddedNodeLeavesTheProgramsMemoryAlone(t *testing.T) {
 	r.heap.gaps = 500 << 20
 	r.heap.reclaimable = 500 << 20
 	require.Empty(t, r.run(3600, stayIdle))
+}
+
+func TestEmbeddedNodeDoesNotRepackForTheProgramsGaps(t *testing.T) {
+	r := newPlannerRun(100)
+	r.compact(60)
+	chores := r.run(3600, func(r *plannerRun) {
+		// The program's own garbage leaves gaps at each collection.
+		if r.now%paxos.Time(time.Minute) == 0 {
+			r.heap.gaps = 100 << 20
+		}
+	})
+	require.Equal(t, map[memoryChore]int{collectChore: 1, repackChore: 1, releaseChore: 1}, chores)
 }
 
 func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
