@@ -23,17 +23,19 @@ var errStepIsFull = errors.New("enough events for one step")
 
 // Times says how a listing finds the times of revisions, and which times it selects.
 type Times struct {
-	// Ask returns the cluster's clock, or nil if it has none. Ask itself may be nil.
-	Ask func(ctx context.Context) *revtime.Clock
+	// Ask returns the clock of the cluster with the given ID, or nil if it has none. Ask itself may
+	// be nil.
+	Ask func(ctx context.Context, cluster uint64) *revtime.Clock
 	// Since and Until, unless they are zero, leave out the revisions that are known to be earlier or
 	// later.
 	Since, Until time.Time
 }
 
 // selectRevisions returns the clock, and the revisions up to now that t selects.
-func (t *Times) selectRevisions(ctx context.Context, now int64) (clock *revtime.Clock, s span) {
+func (t *Times) selectRevisions(ctx context.Context, c Cluster,
+	now int64) (clock *revtime.Clock, s span) {
 	if t.Ask != nil {
-		clock = t.Ask(ctx)
+		clock = t.Ask(ctx, c.id())
 	}
 	s.first, s.last = clock.Between(1, now, t.Since, t.Until)
 	return clock, s
@@ -86,7 +88,7 @@ func ReadHistory(ctx context.Context, c Cluster, o HistoryOptions) (*History, er
 		return nil, err
 	}
 	var selected span
-	h.clock, selected = o.selectRevisions(ctx, h.now)
+	h.clock, selected = o.selectRevisions(ctx, c, h.now)
 
 	if err := h.readBackward(ctx, selected); err != nil {
 		return nil, err

@@ -163,7 +163,7 @@ func TestPeriodSelectsTheVersionsThatMayLieInIt(t *testing.T) {
 	marks.Add(30, minute(30), time.Time{})
 	source := revtime.Source{Answer: revtime.Answer{Marks: marks, UnixMilli: minute(31).UnixMilli()},
 		Asked: minute(31), Answered: minute(31)}
-	times := Times{Since: minute(10), Until: minute(12), Ask: func(context.Context) *revtime.Clock {
+	times := Times{Since: minute(10), Until: minute(12), Ask: func(context.Context, uint64) *revtime.Clock {
 		return revtime.NewClock(source, func() []revtime.Source { return nil })
 	}}
 

@@ -74,7 +74,7 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 		return nil, err
 	}
 
-	l.clock, l.selected = o.Times.selectRevisions(ctx, l.now)
+	l.clock, l.selected = o.Times.selectRevisions(ctx, c, l.now)
 	from := l.selected.first
 	if backup != nil {
 		if err := o.checkBackup(ctx, c, l.now); err != nil {

@@ -62,14 +62,18 @@ type timeReader struct {
 }
 
 // clock implements revert.Times.Ask. A listing is useful without times, so it never fails.
-func (r timeReader) clock(ctx context.Context) *revtime.Clock {
-	first, err := r.ask(ctx, r.endpoint, remote.RequestTimeout)
+func (r timeReader) clock(ctx context.Context, cluster uint64) *revtime.Clock {
+	others := sync.OnceValue(func() []revtime.Source { return r.askOthers(ctx, cluster) })
+	first, err := r.ask(ctx, r.endpoint, cluster, remote.RequestTimeout)
 	switch {
+	case err == nil:
+	case len(others()) > 0: // as during a rolling upgrade, or while the first node is not ready
+		first = others()[0]
 	case status.Code(err) == codes.Unimplemented:
 		fmt.Fprintf(r.log, "synod: warning: the times are unknown, because %s does not run Synod 0.14 or later\n",
 			r.endpoint)
 		return nil
-	case err != nil:
+	default:
 		fmt.Fprintf(r.log, "synod: warning: the times are unknown: %s: %s\n", r.endpoint,
 			remote.ErrorWithHint(err))
 		return nil
@@ -79,21 +83,24 @@ func (r timeReader) clock(ctx context.Context) *revtime.Clock {
 		fmt.Fprintf(r.log, "synod: warning: the clocks of node %d and this machine differ by %s, so the times are less precise\n",
 			first.Node, skew.Round(time.Second))
 	}
-	return revtime.NewClock(first, func() []revtime.Source { return r.askOthers(ctx, first.Node) })
+	return revtime.NewClock(first, others)
 }
 
-func (r timeReader) ask(ctx context.Context, endpoint string,
+func (r timeReader) ask(ctx context.Context, endpoint string, cluster uint64,
 	limit time.Duration) (s revtime.Source, err error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	s.Asked = time.Now()
 	err = r.connection.CallJSON(ctx, endpoint, revtime.Method, struct{}{}, &s.Answer)
 	s.Answered = time.Now()
+	if err == nil && s.Cluster != cluster {
+		err = errors.New("it belongs to another cluster than the node that served the history")
+	}
 	return s, err
 }
 
 // askOthers returns the answers of the other members, as far as they arrive in time.
-func (r timeReader) askOthers(ctx context.Context, except uint8) (sources []revtime.Source) {
+func (r timeReader) askOthers(ctx context.Context, cluster uint64) (sources []revtime.Source) {
 	// The endpoints may work where the advertised addresses do not, as behind NAT.
 	addresses := map[string]bool{}
 	for _, endpoint := range r.connection.Endpoints.List {
@@ -101,7 +108,8 @@ func (r timeReader) askOthers(ctx context.Context, except uint8) (sources []revt
 	}
 	if answer, err := r.connection.QueryNode(ctx, r.endpoint, otherNodesTimeout); err == nil {
 		for _, m := range answer.Members {
-			if m.Node != except && len(m.Clients) > 0 {
+			isFirst := answer.Self != nil && m.Node == answer.Self.Node
+			if !isFirst && len(m.Clients) > 0 {
 				addresses[m.Clients[0]] = true
 			}
 		}
@@ -112,7 +120,7 @@ func (r timeReader) askOthers(ctx context.Context, except uint8) (sources []revt
 	var all sync.WaitGroup
 	for address := range addresses {
 		all.Go(func() {
-			if s, err := r.ask(ctx, address, otherNodesTimeout); err == nil {
+			if s, err := r.ask(ctx, address, cluster, otherNodesTimeout); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				sources = append(sources, s)
