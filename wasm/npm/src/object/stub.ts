@@ -22,16 +22,18 @@ const FUNCTION = { apply: true, bind: true, call: true };
 
 /**
  * A plain object's stub can read a property remotely, and must not be replaced by one that yields
- * undefined. Libraries probe for properties, so this stand-in throws only when it is awaited.
+ * undefined. Libraries probe for methods such as `cancel`, so this stand-in throws only when it is
+ * awaited, and is a function only with a `call`.
  */
 function unreadable(problem: string, call?: (...args: unknown[]) => unknown): object {
   const fail = () => {
     throw new TypeError(problem);
   };
-  return new Proxy(call ?? fail, {
+  return new Proxy(call ?? {}, {
     get(target, name) {
       if (name === "then") return fail;
-      return isOrdinary(name, FUNCTION) ? Reflect.get(target, name) : unreadable(problem);
+      if (isOrdinary(name, call ? FUNCTION : {})) return Reflect.get(target, name);
+      return unreadable(problem);
     },
   });
 }

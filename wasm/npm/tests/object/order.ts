@@ -118,6 +118,9 @@ scenario("a property of a pending result throws when it is awaited", STORE, asyn
   for (const property of [user.banned, user.name, user.roles.admin, user.roles.length])
     await assert.rejects(async () => await property, /from a pending result; await the call/);
   assert.throws(() => user.roles.check(), TypeError);
+  // Libraries such as p-timeout and RxJS call these if they are functions.
+  for (const probe of [user.cancel, user["@@observable"]])
+    assert.notEqual(typeof probe, "function");
   await assert.rejects(async () => await store.config.limit, /cannot read the property config/);
 
   assert.equal(Promise.resolve(user), user);
