@@ -120,9 +120,10 @@ export function replaceGlobals(network: Network, random: Random, logs: string[])
   for (const [prototype, name] of listWork())
     replace(prototype, { [name]: watched(Reflect.get(prototype, name), hold) });
   replace(globalThis, { ...virtualTime(scheduler), WebSocketPair, WebSocketRequestResponsePair });
-  // A call must be refused for using these, although Node lacks some of them.
+  // A call must be refused for using these, although Node lacks some of them. Their guards go with
+  // the run, because Node's and Sinon's mocks do not accept an accessor.
   for (const name of Object.keys(REFUSED_GLOBALS))
-    if (!(name in globalThis)) replace(globalThis, { [name]: undefined });
+    replace(globalThis, { [name]: Reflect.get(globalThis, name) });
   define(globalThis, "Response", { get: () => (currentInvocation() ? real.Response : Message) });
   replace(performance, { now: () => scheduler.now });
   replace(Math, { random: () => random.fraction() });
@@ -133,6 +134,6 @@ export function replaceGlobals(network: Network, random: Random, logs: string[])
       new WebAssembly.Instance(module, imports),
   });
   return () => {
-    for (const restore of undo) restore();
+    for (const restore of undo.toReversed()) restore();
   };
 }

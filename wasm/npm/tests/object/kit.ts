@@ -88,6 +88,12 @@ void test("the report names the commonest error", async () => {
   assert.deepEqual([report.commonestError, report.reads], ["a typo", 0]);
 });
 
+void test("a test can mock fetch after a simulation", async ({ mock }) => {
+  await simulateObject({ class: Store, call: () => ["add"], runs: 1 });
+  mock.method(globalThis, "fetch", async () => new Response("mocked"));
+  assert.equal(await (await fetch("data:,real")).text(), "mocked");
+});
+
 void test("simulateObject checks its options", async () => {
   class Sockets {
     webSocketClose() {}
