@@ -54,6 +54,26 @@ func TestSimulationKitRejectsStorageAfterACall(t *testing.T) {
 		run(t, dir, "node", "test.js"))
 }
 
+func TestClassRunsWhereThePrototypesAreFrozen(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	write(t, dir, "test.js", `import { DurableObject } from "cloudflare:workers";
+		import { replicate, stub } from "`+packageName+`/replicated";
+		Object.freeze(Blob.prototype);
+		class Reader extends DurableObject {
+			read() { return new Blob(["text"]).text(); }
+		}
+		export class Locks extends replicate(Reader) {}
+		export default { async fetch({ url }, { SEATS }) {
+			if (url.endsWith("/pin"))
+				Object.defineProperty(globalThis, "fetch", { value: fetch, configurable: false });
+			return Response.json(await stub(SEATS, "g", { timeoutMs: 30_000 }).read().catch(String));
+		} };`)
+	d := newDurableHost(t, filepath.Join(dir, "test.js"), "SEATS")
+	require.Equal(t, "text", mustCall[string](d, "/read"))
+	require.Contains(t, mustCall[string](d, "/pin"), "configurable: true")
+}
+
 func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)

@@ -4,7 +4,7 @@
 // would otherwise have, and it can be assigned as before. It is never removed, because a callback
 // may still run long after its call has failed.
 
-import { blocked, SENDING, USE_LISTEN } from "./confine";
+import { blocked, refuse, SENDING, USE_LISTEN } from "./confine";
 import { currentInvocation } from "./invocation";
 
 const USE_ALARM = "call ctx.storage.setAlarm, and do the work in a method alarm()";
@@ -39,19 +39,23 @@ const WORK: Record<string, (string | symbol)[]> = {
   WritableStreamDefaultWriter: ["write", "close", "abort"],
 };
 
+/** workerd settles these classes' promises at once, so no section keeps their results back. */
+const UNGATED = ["SubtleCrypto", "Blob"];
+
 /** Marks our getters. They also serve the calls of another copy of the package. */
 const GUARD = Symbol.for("synod.guard");
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
+type Work = [prototype: object, name: string | symbol, isGated: boolean];
 type Guard = [owner: object, name: string | symbol, forCalls: (real: never) => unknown];
 
 let guards: Guard[] | undefined;
 
-export function listWork(): [prototype: object, name: string | symbol][] {
+export function listWork(): Work[] {
   return Object.entries(WORK).flatMap(([className, names]) => {
     const prototype: object = Reflect.get(globalThis, className)?.prototype ?? {};
     const present = names.filter((name) => name in prototype);
-    return present.map((name): [object, string | symbol] => [prototype, name]);
+    return present.map((name): Work => [prototype, name, !UNGATED.includes(className)]);
   });
 }
 
@@ -65,8 +69,17 @@ export function watched(real: Method, watch: (work: Promise<unknown>) => unknown
   };
 }
 
+function tracked([prototype, name, isGated]: Work): Guard {
+  function track(work: Promise<unknown>): Promise<unknown> {
+    const invocation = currentInvocation();
+    if (invocation && isGated) return invocation.track(work);
+    invocation?.include(work);
+    return work;
+  }
+  return [prototype, name, (real) => watched(real, track)];
+}
+
 function listGuards(): Guard[] {
-  const track = (work: Promise<unknown>) => currentInvocation()?.track(work) ?? work;
   const refused = (owner: object, name: string, remedy: string): Guard => [
     owner,
     name,
@@ -75,18 +88,25 @@ function listGuards(): Guard[] {
   return [
     ...Object.entries(REFUSED_GLOBALS).map(([name, remedy]) => refused(globalThis, name, remedy)),
     refused(globalThis.navigator ?? {}, "sendBeacon", SENDING),
-    ...listWork().map((method): Guard => [...method, (real) => watched(real, track)]),
+    ...listWork().map(tracked),
   ];
 }
 
-function install([owner, name, forCalls]: Guard): void {
+function install(guard: Guard): void {
+  const [owner, name, forCalls] = guard;
   let holder = owner;
   while (holder && !Object.hasOwn(holder, name)) holder = Object.getPrototypeOf(holder);
   const original = holder && Object.getOwnPropertyDescriptor(holder, name);
   if (!original || (original.get && GUARD in original.get)) return;
+  if (!original.configurable) {
+    // Untracked work can still be awaited, but an unguarded global could send.
+    if (owner !== globalThis) return;
+    const remedy = "redefine it with configurable: true, or assign to it";
+    refuse(`a global ${String(name)} that is not configurable`, remedy);
+  }
 
-  let real = Reflect.get(owner, name) as never;
-  let replacement = forCalls(real);
+  const real = Reflect.get(owner, name) as never;
+  const replacement = forCalls(real);
   const get = Object.assign(() => (currentInvocation() ? replacement : real), { [GUARD]: true });
   function set(this: object | undefined, value: never): void {
     // An object that only inherits the property gets its own, as it would without the accessor.
@@ -95,8 +115,9 @@ function install([owner, name, forCalls]: Guard): void {
       Object.defineProperty(this, name, { ...ordinary, value });
       return;
     }
-    real = value;
-    replacement = forCalls(real);
+    // A new accessor leaves this one as it is, for code that has saved it and will put it back.
+    Object.defineProperty(holder, name, { value, writable: true });
+    install(guard);
   }
   Object.defineProperty(holder, name, { get, set });
 }

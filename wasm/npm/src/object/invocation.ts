@@ -10,9 +10,12 @@ import * as workers from "../replicated/base";
 
 const SECTION = "synod.section";
 
-/** A wait is counted in short timers, so that time in which other code computes hardly counts. */
-const POLL_MS = 100;
-const MAX_POLLS = 10;
+/**
+ * A wait is counted in short timers, so that time in which code computes hardly counts. That includes
+ * a library such as bcryptjs, which works in slices between timers that Synod cannot see.
+ */
+const POLL_MS = 10;
+const MAX_POLLS = 100;
 /** The clock may stand still while a method loops, so the number of tasks is limited too. */
 const MAX_DURATION_MS = 30_000;
 const MAX_TASKS = 100_000;
@@ -174,12 +177,12 @@ export class Invocation {
 
       const index = waiters.findIndex(({ isReady }) => isReady());
       if (index >= 0) waiters.splice(index, 1)[0]!.resume();
-      else if (!(await this.awaitProgress())) return this.fail(stuck());
+      else if (!(await this.awaitProgress(deadline))) return this.fail(stuck());
     }
   }
 
-  private async awaitProgress(): Promise<boolean> {
-    for (let polls = 0; polls < MAX_POLLS; polls++) {
+  private async awaitProgress(deadline: number): Promise<boolean> {
+    for (let polls = 0; polls < MAX_POLLS && Date.now() <= deadline; polls++) {
       let timer: ReturnType<typeof setTimeout> | undefined;
       const hasProgressed = await new Promise<boolean>((resume) => {
         this.onProgress = () => resume(true);

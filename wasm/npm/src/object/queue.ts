@@ -9,12 +9,19 @@ import { MAX_REQUESTS } from "../replicated/requests";
 export interface Request {
   from: number;
   entry: Entry;
+  /** The time at which the latest copy arrived. */
+  heardAt: number;
+}
+
+/** A replica keeps sending a call for as long as its caller waits. */
+function isAbandoned({ heardAt }: Request): boolean {
+  return Date.now() - heardAt >= ATTEMPT_MS;
 }
 
 export class Queue {
   private waiting = new Map<string, Request>();
   /** The calls that have overtaken an earlier call on their stub, by the ID of that call. */
-  private early = new Map<string, { request: Request; since: number }>();
+  private early = new Map<string, Request>();
 
   get size(): number {
     return this.waiting.size;
@@ -22,20 +29,23 @@ export class Queue {
 
   add(from: number, entry: Entry): void {
     if (this.waiting.size + this.early.size < 3 * MAX_REQUESTS)
-      this.waiting.set(String(entry.id), { from, entry });
+      this.waiting.set(String(entry.id), { from, entry, heardAt: Date.now() });
   }
 
   /** Removes and returns the first request that need not wait for another. */
   next(hasRun: (id: Id) => boolean): Request | undefined {
     for (const [id, request] of this.waiting) {
       this.waiting.delete(id);
+      // After a burst of slow calls, the group must not stay busy with those that have timed out.
+      if (isAbandoned(request)) continue;
+
       const { after } = request.entry;
       if (after && !hasRun(after)) {
-        this.early.set(String(after), { request, since: Date.now() });
+        this.early.set(String(after), request);
         continue;
       }
 
-      const follower = this.early.get(id)?.request;
+      const follower = this.early.get(id);
       this.early.delete(id);
       if (follower) this.waiting.set(String(follower.entry.id), follower);
       return request;
@@ -45,8 +55,7 @@ export class Queue {
 
   /** Drops the calls that have waited in vain for an earlier one. */
   expire(): void {
-    for (const [id, { since }] of this.early)
-      if (Date.now() - since >= ATTEMPT_MS) this.early.delete(id);
+    for (const [id, request] of this.early) if (isAbandoned(request)) this.early.delete(id);
   }
 
   /** Puts the oldest requests first. A tick is as old as its alarm. */

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { replicate } from "@synodlab/synod";
+import type { Platform } from "../../src/testing/platform";
 import { duration, QUIET_MS, scenario } from "../replicated/fixtures";
 import { client, roles, Store, separate, via } from "./fixtures";
 import { run, SCRIPTED, type Script, Scripted } from "./scripted";
@@ -91,6 +92,49 @@ scenario("a wait that never ends fails soon, and changes nothing", SCRIPTED, asy
     assert.ok((await duration(assert.rejects(call, STUCK))) < 1500);
   }
   assert.deepEqual([await client(p).keys(), await rig.problems()], [[], ""]);
+});
+
+scenario(
+  "calls that their callers have given up do not block the group",
+  SCRIPTED,
+  async (_, p) => {
+    await client(p).total();
+    const polls = Array.from({ length: 50 }, () => run(p, () => new Promise(() => {})));
+    await Promise.allSettled(polls);
+    assert.equal(await client(p).add(), 1);
+  },
+);
+
+scenario("a section can wait for hashing that began before it", SCRIPTED, async (_, p) => {
+  for (const work of [WORK.hashing!, () => new Blob(["text"]).text()]) {
+    const order = run(p, async ({ storage }) => {
+      const events: string[] = [];
+      const result = work().then(() => events.push("work"));
+      await storage.transaction(async () => {
+        events.push("section");
+        await result;
+      });
+      return events;
+    });
+    assert.deepEqual(await order, ["work", "section"]);
+  }
+});
+
+/** Computes for 100 ms at a time, as bcryptjs does, with a timer that it has taken earlier. */
+function computeInSlices(p: Platform, slices: number): Promise<unknown> {
+  const sleep = takeTimer();
+  Scripted.script = async () => {
+    for (let i = 0; i < slices; i++) {
+      p.scheduler.actor.busyUntil = p.scheduler.now + 100;
+      await sleep(1);
+    }
+    return "done";
+  };
+  return client<Scripted>(p, { timeoutMs: 30_000 }).run();
+}
+
+scenario("a library that computes in slices is not taken for stuck", SCRIPTED, async (_, p) => {
+  assert.equal(await computeInSlices(p, 50), "done");
 });
 
 scenario("a call that has failed cannot disturb the next one", SCRIPTED, async (rig, p) => {
@@ -225,4 +269,13 @@ scenario("a global that a library has replaced stays refused", SCRIPTED, async (
     assert.equal(fetch, replacement);
     globalThis.fetch = original;
   }
+});
+
+scenario("a saved descriptor brings a replaced global back", SCRIPTED, async (_, p) => {
+  const original = fetch;
+  await client(p).total();
+  const saved = Object.getOwnPropertyDescriptor(globalThis, "fetch")!;
+  globalThis.fetch = async () => new Response();
+  Object.defineProperty(globalThis, "fetch", saved);
+  assert.equal(fetch, original);
 });
