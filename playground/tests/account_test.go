@@ -16,19 +16,19 @@ import (
 )
 
 // wordsOf returns the narrator's words for a kind of fact, so that no test depends on its wording.
-// names are the fact's node, value and other value, of which any may be empty or missing. The result
+// names are the fact's nodes, value and other value, of which any may be empty or missing. The result
 // is the longest stretch of the sentence that mentions nothing else.
 func wordsOf(kind narrator.Kind, names ...string) string {
 	const unknown, number = "§", 987654
 	names = append(names, "", "", "")
 	file, _ := scenario.Parse("", "protocol single-server\nservers S1\nclients C1\n", scenario.Known())
 	run, _ := scenario.First(file, scenario.Choice{})
-	run.Log.Nodes = []string{cmp.Or(names[0], unknown), unknown}
+	run.Log.Nodes = append([]string{unknown}, strings.Fields(cmp.Or(names[0], unknown))...)
 	value := func(name string) trace.Value { return run.Log.Names.Of(cmp.Or(name, unknown)) }
 
 	party := check.Party{Value: value(""), Ballot: number}
 	f := narrator.Fact{
-		Kind: kind, Peer: 1, Nodes: check.SetOf(0), Quorum: check.SetOf(1),
+		Kind: kind, Node: 1, Nodes: 1<<len(run.Log.Nodes) - 2, Quorum: check.SetOf(0),
 		Value: value(names[1]), OtherValue: value(names[2]),
 		Ballot: number, OtherBallot: number, Slot: number, Count: number, Needed: number,
 		Entries: []narrator.Entry{{Slot: number, Value: value(names[1])}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/narrator"
 )
 
 var smallLaptop = viewport{width: 1366, height: 768}
@@ -160,9 +161,9 @@ func TestNewcomerBreaksTheClusterWithinAMinuteOnALaptop(t *testing.T) {
 	p.wait("window.copied")
 	again := openPlay(t, p.view, strings.TrimPrefix(eval[string](p.tab, "copied"), address+"/"))
 	require.Equal(t, p.evidence(), again.evidence())
-	again.awaitText(".story",
-		"partitioned into S1 S2 | S3 S4 S5.")
-	require.Regexp(t, `S5.* S5`, strings.Join(again.texts(".story [role=button]"), " "))
+	again.awaitText(".story", "S1 S2 | S3 S4 S5")
+	require.Regexp(t, wordsOf(narrator.NodesCrash, "S4 S5")+".*"+wordsOf(narrator.NodesRestart, "S4 S5"),
+		strings.Join(again.texts(".story [role=button]"), " "))
 	again.awaitText(".effect", "disks forget on restart")
 	again.requireInSight(".problem, .story, .effect, .ending :is(td, .button)")
 	require.NotContains(t, again.text(".ending"), "You broke it")
