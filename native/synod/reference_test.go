@@ -127,6 +127,19 @@ func TestReferenceListsEveryProtocol(t *testing.T) {
 var metricHeader = regexp.MustCompile(`(?m)^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)$`)
 
 // Some metrics exist only with TLS, a witness, a snapshot or a client, so the test uses each.
+// metricsWithAReplica returns the metrics of a voter and of its replica.
+func metricsWithAReplica(t *testing.T) (pages string) {
+	c := newProcessCluster(t)
+	c.start(1, "--peers", "1="+c.addrs[0].peer)
+	c.start(2, "--replica")
+	c.eventually("the replica", func() bool {
+		pages = c.httpGet(1, "/metrics") + c.httpGet(2, "/metrics")
+		return strings.Contains(pages, "\nsynod_replica_away{") &&
+			strings.Contains(pages, "\nsynod_replica_lag_seconds ")
+	})
+	return pages
+}
+
 func TestReferenceListsEveryMetric(t *testing.T) {
 	t.Parallel()
 	c := newNativeWitnessCluster(t)
@@ -138,8 +151,9 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	c.awaitMetric("\nsynod_snapshot_bytes ")
 	c.awaitMetric("\nsynod_peer_behind_slots{")
 	c.awaitMetric("\netcd_network_peer_round_trip_time_seconds_count{")
+	pages := c.httpGet(1, "/metrics") + metricsWithAReplica(t)
 	rows := map[string]string{}
-	for _, m := range metricHeader.FindAllStringSubmatch(c.httpGet(1, "/metrics"), -1) {
+	for _, m := range metricHeader.FindAllStringSubmatch(pages, -1) {
 		rows[m[1]] = tableRow("`"+m[1]+"`", m[3], m[2])
 	}
 	table := func(prefixes ...string) string {
