@@ -603,6 +603,7 @@ short-tests:
 	$(built) go test -run 'HomePageRuns|PuzzleIsSolved|NewUserFinds|SavedPageOpens' ./playground/tests
 	$(built) go test -run PackageWorksInWorkerd ./wasm/npm
 short-checks:
+	npm --prefix playground run --silent patterns
 	nice -n 19 $(MAKE) proof-if-possible
 proof-if-possible:
 	if command -v z3 >/dev/null; then $(MAKE) prove; \
