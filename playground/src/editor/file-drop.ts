@@ -103,7 +103,7 @@ export async function followLink(app: App, fragment: string): Promise<void> {
  * version that made it or starts a replica. The function checks that event's kind, and that its
  * length is plausible.
  */
-export function isRecording(bytes: Uint8Array): boolean {
+function isRecording(bytes: Uint8Array): boolean {
   if (bytes.length < 80 || ![1, 18, RESUME, ORIGIN].includes(bytes[0] ?? 0)) return false;
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
   if (bytes[0] === ORIGIN) return size >= 8 && size < 512;

@@ -1,4 +1,4 @@
-// Finds the votes and ballots of a node, and the message that it reacts to.
+// Finds the ballots of a node, and the message that it reacts to.
 
 import { Kind, Note } from "../engine/core.gen";
 import { EventIndex } from "./event-index";
@@ -18,8 +18,6 @@ export function deliveryBehind(trace: Trace, i: number): number {
   return deliveries.find(trace, `${trace.node(i)} ${trace.ballot(i)}`, i).at(-1) ?? -1;
 }
 
-const byNode = (wanted: (trace: Trace, i: number) => boolean) =>
-  new EventIndex((trace, i) => (wanted(trace, i) ? trace.node(i) : undefined));
-
-export const votesOf = byNode((t, i) => t.kind(i) === Kind.Accept);
-export const roundsOf = byNode((t, i) => t.kind(i) === Kind.Note && t.note(i) === Note.Round);
+export const roundsOf = new EventIndex((t, i) =>
+  t.kind(i) === Kind.Note && t.note(i) === Note.Round ? t.node(i) : undefined,
+);

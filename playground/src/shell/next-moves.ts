@@ -28,7 +28,7 @@ import { answerSoFar, stepsSoFar } from "./take-over";
 /** Once this many groups of messages are listed, those of older proposals are folded. */
 const MAX_GROUPS = 4;
 
-export const CONTINUED_TITLE = "A library scenario, continued by hand";
+const CONTINUED_TITLE = "A library scenario, continued by hand";
 
 /**
  * Renders the buttons. No click may move the button that was clicked, or its neighbors. The
