@@ -91,6 +91,16 @@ func preventAndSend(t *testing.T, v viewport, action, change string) {
 	require.NotContains(t, p.text("#side"), "What goes wrong")
 }
 
+func TestRunIsNotCalledAVariationBeforeItsStepsAreKnown(t *testing.T) {
+	t.Parallel()
+	entry, _ := library.Find("B-14")
+	server := serveWithCoreHeld(t)
+	p := navigateWith(t, desktop, server.URL, linkOf(t, []byte(entry.Text+"# a remark\n")), "")
+	p.awaitText("h1", "Based on B-14")
+	server.release()
+	p.awaitText("h1", "Accepting a ballot without raising the promise")
+}
+
 func TestVariationWithoutStepsLeadsBackToItsOriginal(t *testing.T) {
 	t.Parallel()
 	const header = `title Accepting a ballot without raising the promise

@@ -97,8 +97,10 @@ export function trustedHeading(
   const isOwn = (sentence: string) => !sentence.trim() || !inherited.includes(sentence);
   const own = written.about.split(/(?<=\.) /).filter(isOwn);
   const hasOwnTitle = written.title && written.title !== original.title;
+  // Only the parser can tell whether any step has changed.
+  const relation = hasParser() ? "A variation of" : "Based on";
   return {
-    title: hasOwnTitle ? written.title : `A variation of ${original.id}`,
+    title: hasOwnTitle ? written.title : `${relation} ${original.id}`,
     about: own.join(" "),
     original: { ...original, address: `#${original.id}` },
     fromLibrary: true,
