@@ -183,6 +183,11 @@ func (s *Search) writeBoundsAndClaims(w *trace.JSONWriter) {
 		w.Strings("", term[:])
 	}
 	w.Close(']')
+	w.Open("diskBounds", '[')
+	for _, term := range s.diskBounds() {
+		w.Strings("", term[:])
+	}
+	w.Close(']')
 	w.Open("claims", '[')
 	for _, o := range s.expectationOutcomes() {
 		w.Open("", '{')

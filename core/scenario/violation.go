@@ -90,16 +90,12 @@ func (b *Break) Counterexample() string {
 // scenarioReachingState returns the text of a manually scheduled scenario that follows path to a
 // state that the search found. The caller appends the expectations.
 func (s *Search) scenarioReachingState(what string, shortest int, path []string) string {
-	found := "Found by the search: " + s.Explore.Text
+	source := s.Explore.Text
 	if title := s.run.Scenario.Header.Title; title != "" {
-		found += ", in: " + title
+		source += ", in: " + title
 	}
-	title := "The shortest way to "
-	if s.purpose == forVotes {
-		title = "A short way to "
-	}
-	return "title " + title + what + ": " + strconv.Itoa(shortest) +
-		" actions\n" + ProseLine("about", found) + "\n" + s.scenarioFromPath(path) + "open here\n"
+	heading := syntax.FindingHeading(what, shortest, s.purpose != forVotes, source)
+	return heading + s.scenarioFromPath(path) + "open here\n"
 }
 
 // scenarioFromPath returns a scenario that consists of the steps before the `explore` line,

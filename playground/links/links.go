@@ -42,6 +42,16 @@ var (
 	lessonPagePattern     = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
 )
 
+// UnknownError names a library scenario or a lesson that does not exist. It wraps ErrUnknown.
+type UnknownError struct {
+	Kind string // "scenario" or "lesson"
+	Name string
+}
+
+func (e *UnknownError) Error() string { return ErrUnknown.Error() + " " + e.Kind + " " + e.Name }
+
+func (*UnknownError) Unwrap() error { return ErrUnknown }
+
 // A Target is the scenario or trace that a link contains or refers to.
 type Target struct {
 	link.Link
@@ -122,7 +132,7 @@ func scenarioOrLessonID(text string) string {
 func resolveLibraryScenario(id, fields string) (Target, error) {
 	entry, found := library.Find(id)
 	if !found {
-		return Target{}, fmt.Errorf("%w scenario %s", ErrUnknown, id)
+		return Target{}, &UnknownError{Kind: "scenario", Name: id}
 	}
 	// The options are the same as in a link that contains a scenario. To parse them, build such a
 	// link with an empty scenario.
@@ -152,5 +162,5 @@ func resolveBuiltInLesson(name, which string) (Target, error) {
 			return Target{Link: link.Link{Text: page.Run}}, nil
 		}
 	}
-	return Target{}, fmt.Errorf("%w lesson %s.%s", ErrUnknown, name, cmp.Or(which, "1"))
+	return Target{}, &UnknownError{Kind: "lesson", Name: name + "." + cmp.Or(which, "1")}
 }

@@ -30,9 +30,9 @@ func isShareLink(n uint32) bool { return links.Holds(inputText(n)) }
 //go:wasmexport openLink
 func decodeShareLink(n uint32) uint32 {
 	target, err := links.Read(inputText(n))
-	if errors.Is(err, links.ErrUnknown) {
-		what := strings.TrimPrefix(err.Error(), links.ErrUnknown.Error())
-		err = notFoundError("the library has no" + what)
+	var unknown *links.UnknownError
+	if errors.As(err, &unknown) {
+		err = notFoundError("the library has no " + unknown.Kind + " " + unknown.Name)
 	}
 	if err != nil {
 		return setErrorResult(err)

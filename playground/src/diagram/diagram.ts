@@ -215,7 +215,7 @@ export class Diagram {
       hover: this.hover,
       highlighted,
       captioned: this.run().state.playing || this.compact() || isTimed ? -1 : position - 1,
-      shownChecks: this.shownChecks(),
+      showsViolation: (event) => this.shownChecks()?.includes(trace.note(event)) ?? true,
       namesChecks: !this.reading(),
       fading: this.fading(),
       selectedSend: sent,

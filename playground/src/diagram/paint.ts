@@ -389,12 +389,7 @@ function marks(c: Context, s: PaintState): void {
   if (visible.length > DENSE) return;
   for (const i of visible) {
     const m = s.layout.mark(i);
-    if (
-      m.kind !== Mark.Violation ||
-      !s.shownChecks ||
-      s.shownChecks.some((name) => m.label.endsWith(name))
-    )
-      mark(c, s, m);
+    if (m.kind !== Mark.Violation || s.showsViolation(m.event)) mark(c, s, m);
   }
   c.globalAlpha = 1;
 }

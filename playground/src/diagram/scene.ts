@@ -35,8 +35,8 @@ export interface Scene {
   highlighted: ReadonlySet<number>;
   /** The event whose sentence the page shows above the diagram, or -1. */
   captioned: number;
-  /** The properties whose violations are drawn; undefined means all. */
-  shownChecks: string[] | undefined;
+  /** Whether the violation at an event is drawn. */
+  showsViolation(event: number): boolean;
   /** Whether a violation is labeled with the name of its property, or only marked. */
   namesChecks: boolean;
   fading: Fading | undefined;

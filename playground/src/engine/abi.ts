@@ -6,6 +6,8 @@ export interface Fault {
   line: number;
   col: number;
   text: string;
+  /** Whether the line is only valid together with the one above, as after wrapping. */
+  continuesLine?: boolean;
 }
 
 export interface Case {
@@ -118,6 +120,8 @@ export interface Exploration {
   text: string;
   /** The search's bounds, as pairs of a name and a description of what it allows. */
   bounds: [string, string][];
+  /** Those of the bounds that concern the disks. */
+  diskBounds: [string, string][];
   claims: { line: number; text: string }[];
   states: number;
   generated: number;

@@ -28,7 +28,7 @@ export class Instance {
   }
 
   constructor(
-    module: WebAssembly.Module,
+    readonly module: WebAssembly.Module,
     system = wasi(),
     made = new WebAssembly.Instance(module, system.imports),
   ) {

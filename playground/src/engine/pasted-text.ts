@@ -8,8 +8,6 @@ import type { Parsed } from "./abi";
 const QUOTING = /^(?:[\s\p{Cf}]*>)+(?!=)/u;
 const FENCE = /^[\s\p{Cf}]*(?:```|~~~)/u;
 const SCENARIO_BLOCK = /^\s*```+\s*(?:run|watch)\b/i;
-/** A part of the core's error for a line that is only valid together with the one above. */
-const CONTINUATION = "looks wrapped, because it continues the one above";
 
 /** Applies `unwrapScenario` to each block of a lesson that holds a scenario. */
 export function unwrapLessonBlocks(text: string): string {
@@ -55,7 +53,7 @@ export async function withWrappedLinesJoined(
   parse: (text: string) => Promise<Pick<Parsed, "errors">>,
 ): Promise<string> {
   const { errors } = await parse(text);
-  if (!errors.every((error) => error.text.includes(CONTINUATION))) return text;
+  if (!errors.every((error) => error.continuesLine)) return text;
   const continuations = new Set(errors.map((error) => error.line));
   let line = 1;
   return text.replace(/\r\n?|\n/g, (lineBreak) => {

@@ -2,7 +2,7 @@
 // thread, so that a view can ask while it is drawn. See core/scenario/internal/syntax/outline.go.
 
 import type { Core } from "./core";
-import { Instance } from "./instance";
+import { Broken, Instance } from "./instance";
 
 /** One line of a scenario. A field that does not apply to the line is empty. */
 export interface Statement {
@@ -33,6 +33,8 @@ export interface Statement {
   /** The index of the line's `case` section, or -1 above the first one. */
   case: number;
   inControl: boolean;
+  /** Whether a search wrote this `about` line, or this expectation of the state that it found. */
+  isFinding: boolean;
   /** The word that names the statement, such as `title`, `acceptors`, `crash` or `proposes`. */
   keyword: string;
   /** The words after the keyword. A title or an explanation is one word, without its escapes. */
@@ -81,14 +83,18 @@ export interface Claim {
   isNarrowed: boolean;
 }
 
-const EMPTY: Omit<Statement, "line" | "source"> = {
+// This has every required field, because a copy that gains fields takes ten times as long to make.
+const EMPTY: Statement = {
   kind: "unreadable",
+  line: 0,
+  source: "",
   text: "",
   words: [],
   comment: "",
   effect: "",
   case: -1,
   inControl: false,
+  isFinding: false,
   keyword: "",
   args: [],
   hasVariables: false,
@@ -114,8 +120,8 @@ export function loadParser(core: Pick<Core, "module">): Promise<void> {
   loading ??= core
     .module()
     .then((module) => Instance.start(module))
-    .then(useParser);
-  loading.catch(() => (loading = undefined));
+    .then(useParser)
+    .finally(() => (loading = undefined));
   return loading;
 }
 
@@ -135,12 +141,11 @@ export function statementsOf(text: string): readonly Statement[] {
   const known = cache.get(text);
   if (known) return known;
 
-  parser?.call("outline", parser.input(text));
-  const facts = (parser?.json() ?? []) as Partial<Statement>[];
+  const facts = parser && outline(parser, text);
   const all = text
     .split("\n")
-    .map((source, i) => ({ ...EMPTY, ...facts[i], line: i + 1, source }));
-  if (!parser) return all;
+    .map((source, i) => ({ ...EMPTY, ...facts?.[i], line: i + 1, source }));
+  if (!facts) return all;
 
   cached += text.length;
   if (cached > MAX_CACHED) {
@@ -149,6 +154,21 @@ export function statementsOf(text: string): readonly Statement[] {
   }
   cache.set(text, all);
   return all;
+}
+
+/** Asks the core about a text. If that crashes the core, every line is unreadable. */
+function outline(instance: Instance, text: string): Partial<Statement>[] {
+  try {
+    instance.call("outline", instance.input(text));
+    return instance.json() as Partial<Statement>[];
+  } catch (error) {
+    if (!(error instanceof Broken)) throw error;
+    // The views must go on, so that the user can repair the text. The worker reports the crash.
+    parser = undefined;
+    // If the replacement fails to start, the next run tries again.
+    loadParser({ module: async () => instance.module }).catch(() => undefined);
+    return [];
+  }
 }
 
 /** Parses a single line. */

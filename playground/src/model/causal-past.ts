@@ -64,7 +64,7 @@ class Outages {
   note(i: number): void {
     const t = this.trace;
     if (t.kind(i) === Kind.Lose) this.links.add(link(t.from(i), t.to(i)));
-    else if (/^(suspects|doubts)$/.test(t.note(i))) this.links.add(link(t.to(i), t.node(i)));
+    else if (["suspects", "doubts"].includes(t.note(i))) this.links.add(link(t.to(i), t.node(i)));
     else return;
     this.nodes.add(t.to(i));
   }

@@ -16,23 +16,21 @@ export const FAILURE_TITLE = "How Paxos goes wrong with these settings";
 
 export const VARIED_FAILURE_TITLE = "A variation of a run that the search found";
 
-/** Matches the core's description of a found run, or the end of `quorumFlaw` or `fatalEnd`. */
-const EXPLANATION =
-  /^Found by the search|(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
-
 /**
- * Returns the lines in which the search describes its run. A link does not record who wrote a line,
- * so only their form tells them from those that a user has added.
+ * The last words of `quorumFlaw` and `fatalEnd`. Nothing else tells the page's explanation from a
+ * user's in a link or a saved run, so these words are part of the stored format.
  */
+const EXPLANATION_END =
+  /(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
+
+/** Returns the lines in which the search describes its run, without those that a user has added. */
 export function findingOf(text: string): string[] {
-  const about = withKeyword(text, "about").find((s) => EXPLANATION.test(s.args.join(" ")));
-  // A search for a violation expects nothing else, whereas a search for a state describes that state.
-  const foundState = /^The shortest way to (?!break )(.*)/.exec(titleOf(text))?.[1] ?? "";
+  const about = withKeyword(text, "about").find((s) => EXPLANATION_END.test(s.args.join(" ")));
   const isFinding = (s: Statement): boolean =>
+    s.isFinding ||
     s.line === about?.line ||
     s.keyword === "open" ||
-    s.claims[0]?.kind === "breaks" ||
-    (s.kind === "expect" && foundState.includes(s.args.join(" ")));
+    s.claims[0]?.kind === "breaks";
   return statementsOf(text)
     .filter(isFinding)
     .map((s) => s.source);
@@ -50,9 +48,9 @@ export function withoutFinding(text: string): string {
   });
 }
 
-/** Whether a search wrote this title and explanation. */
-export function isFromSearch(title: string, about: string): boolean {
-  return title === FAILURE_TITLE || about.startsWith("Found by the search");
+/** Whether a search wrote the title and explanation of a text. */
+export function isFromSearch(text: string): boolean {
+  return titleOf(text) === FAILURE_TITLE || withKeyword(text, "about")[0]?.isFinding === true;
 }
 
 /** Whether every promise quorum shares an acceptor with every accept quorum. */

@@ -91,7 +91,7 @@ function bounds(app: SettingsApp, x: Exploration | undefined): TemplateResult {
   const { settings } = app.experiment.current!;
   const { crash, property: onlyProperty } = searchScope(settings);
   // The core chooses the faults of the disks, so only the search itself can name them.
-  const disks = (x?.bounds ?? []).filter(([subject]) => /^(writes|a restart)$/.test(subject));
+  const disks = x?.diskBounds ?? [];
   return html`<dl>
       <dt>Settings</dt>
       <dd>${describeSettings(app)}</dd>

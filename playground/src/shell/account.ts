@@ -45,7 +45,7 @@ export function correctHeading(app: App, written: Heading): Heading {
   // An exercise may resemble a library scenario, but its heading states the teacher's task.
   if (isExercise(app)) return written;
   // A search writes its finding as an expectation, so an unmet one shows that the run was changed.
-  if (isFromSearch(written.title, written.about) && verdict?.expectations.some((e) => !e.met))
+  if (isFromSearch(text) && verdict?.expectations.some((e) => !e.met))
     return { title: VARIED_FAILURE_TITLE, about: "" };
   const original = lessonOriginal(app.lessons.paths, text);
   if (original) return { ...written, original };

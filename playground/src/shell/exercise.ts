@@ -50,9 +50,9 @@ export function failsBetweenSteps(app: App): boolean {
 
 /** Whether a search or a lesson wrote the expectations, to describe a run of its own. */
 export function hasGeneratedClaims({ run, lessons }: App): boolean {
-  const { text, parsed } = run.state;
+  const { text } = run.state;
   return (
-    isFromSearch(parsed?.title ?? "", parsed?.about?.join(" ") ?? "") ||
+    isFromSearch(text) ||
     lessons.here !== undefined ||
     lessonOriginal(lessons.paths, text) !== undefined
   );

@@ -256,9 +256,8 @@ export class Experiment {
 
   /** Removes the description that the library or a search wrote. The user's own lines stay. */
   private async undescribed(text: string): Promise<string> {
-    const { title, about } = this.session.run.state.parsed!;
-    if (isFromSearch(title, about.join(" ")))
-      return withoutDescription(text, findingOf(text).join("\n"));
+    if (isFromSearch(text)) return withoutDescription(text, findingOf(text).join("\n"));
+    const { title } = this.session.run.state.parsed!;
     const entry = this.store.state.library.find((e) => e.title === title);
     return entry ? withoutDescription(text, await textOf(this.store, entry)) : text;
   }

@@ -5,6 +5,7 @@ import {
   FAILURE_TITLE,
   fatalEnd,
   findingOf,
+  isFromSearch,
   quorumFlaw,
   VARIED_FAILURE_TITLE,
   withoutFinding,
@@ -55,9 +56,10 @@ test("a change removes the search's claims, and keeps the user's lines", () => {
 
 test("the finding of a search for a state includes that state", () => {
   const finding = ["about Found by the search: explore", "open here", "expect chosen tea"];
-  const title = "title The shortest way to chosen tea: 7 actions";
-  assert.deepEqual(
-    findingOf([title, ...finding, "expect valid", "note Mine."].join("\n")),
-    finding,
-  );
+  for (const way of ["The shortest way", "A short way"]) {
+    const title = `title ${way} to chosen tea: 7 actions`;
+    const text = [title, ...finding, "expect valid", "note Mine."].join("\n");
+    assert.ok(isFromSearch(text));
+    assert.deepEqual(findingOf(text), finding);
+  }
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
-import { statementsOf } from "../../src/engine/statements";
+import { Broken } from "../../src/engine/instance";
+import { loadParser, statementOf, statementsOf, useParser } from "../../src/engine/statements";
 import { withActionsInPlace, withoutSteps } from "../../src/model/script-edits";
 import { hasSlowDisks } from "../../src/model/slow-disks";
 import { Script } from "../../src/play/script";
@@ -40,4 +41,17 @@ test("the page reads a line in every spelling that the core accepts", () => {
   assert.ok(hasSlowDisks(text));
   assert.equal(withoutSteps(text), `${setup}schedule by-hand\n`);
   assert.match(withActionsInPlace(text, runText(text).trace), /^crash S2 # why$/m);
+});
+
+test("a text that crashes the parser is unreadable, and a new parser takes over", async (t) => {
+  t.after(() => useParser(core));
+  t.mock.method(core, "call", () => {
+    throw new Broken("panic");
+  });
+  assert.equal(statementOf("pause S7").kind, "unreadable");
+
+  await loadParser({ module: () => assert.fail("the program is compiled already") });
+  assert.equal(statementOf("resume S7").keyword, "resume");
+  // Parsing the first text again would crash the new parser too.
+  assert.equal(statementOf("pause S7").kind, "unreadable");
 });

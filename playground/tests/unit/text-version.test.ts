@@ -3,11 +3,13 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
 import { fragmentIn } from "../../src/editor/file-drop";
+import type { Parsed } from "../../src/engine/abi";
 import { decode, encode, isCanonical, withChecksum } from "../../src/engine/link";
 import { withWrappedLinesJoined } from "../../src/engine/pasted-text";
 import { RecentRuns, root } from "../../src/state/branches";
 import { Drafts } from "../../src/state/drafts";
 import { SavedRuns } from "../../src/state/saved-runs";
+import { core } from "./library";
 import { memory } from "./storage";
 
 const OLD = "protocol multi-paxos\nservers S1\n";
@@ -79,15 +81,13 @@ test("a quoted saved run of version 1 is unquoted once, and a new one is not", (
 
 test("the wrapped lines of a saved run are joined unless it has other errors", async () => {
   const text = "protocol paxos\nservers S1\nS1\nproposes red\n";
-  const problem = "this line looks wrapped, because it continues the one above";
-  assert.ok(
-    readFileSync("../core/scenario/internal/syntax/wrapped.go", "utf8").includes(problem),
-  );
-  const wrapped = { line: 4, col: 1, text: problem };
-  const joined = (...errors: (typeof wrapped)[]) =>
-    withWrappedLinesJoined(text, () => Promise.resolve({ errors }));
-  assert.equal(await joined(wrapped), "protocol paxos\nservers S1\nS1 proposes red\n");
-  assert.equal(await joined(wrapped, { line: 2, col: 1, text: "unknown node" }), text);
+  const joined = (saved: string) =>
+    withWrappedLinesJoined(saved, async () => {
+      core.call("parse", core.input(saved));
+      return core.json() as Parsed;
+    });
+  assert.equal(await joined(text), "protocol paxos\nservers S1\nS1 proposes red\n");
+  assert.equal(await joined(`${text}crash S9\n`), `${text}crash S9\n`);
 });
 
 test("a quoted branch of release 0.12 becomes the text that it ran", () => {

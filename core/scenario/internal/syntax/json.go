@@ -75,7 +75,8 @@ func AppendErrors(dst []byte, err error) []byte {
 	return w.Buf
 }
 
-// WriteErrors writes errors or warnings as a JSON array, each with its position.
+// WriteErrors writes errors or warnings as a JSON array, each with its position. An error on a
+// line that only continues the one above also has "continuesLine".
 func WriteErrors(w *trace.JSONWriter, name string, list Errors) {
 	w.Open(name, '[')
 	for _, e := range list {
@@ -83,6 +84,9 @@ func WriteErrors(w *trace.JSONWriter, name string, list Errors) {
 		w.Int("line", int64(e.Pos.Line))
 		w.Int("col", int64(e.Pos.Col))
 		w.String("text", e.Message())
+		if e.Topic == "wrapped" {
+			w.Bool("continuesLine", true)
+		}
 		w.Close('}')
 	}
 	w.Close(']')

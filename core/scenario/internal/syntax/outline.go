@@ -13,6 +13,7 @@ type outlineLine struct {
 	kindName  string
 	caseIndex int // -1 above the first `case` line
 	inControl bool
+	isFinding bool // a search wrote the line, to describe what it found
 	// actionIndex is the index of the first word after the prefix of a step, and keywordIndex is
 	// that of the word which names the statement, such as `protocol`, `crash` or `proposes`.
 	actionIndex, keywordIndex int
@@ -56,6 +57,7 @@ func outline(text string) []outlineLine {
 		l.inControl = o.openControlBlock != nil
 		lines = append(lines, l)
 	}
+	markFinding(lines)
 	return lines
 }
 
@@ -153,6 +155,11 @@ func (l *outlineLine) keyword() string {
 		return ""
 	}
 	return l.Words[l.keywordIndex].Text
+}
+
+// argumentText returns the words after the keyword.
+func (l *outlineLine) argumentText() string {
+	return strings.Join(textsOf(l.Words[l.keywordIndex+1:]), " ")
 }
 
 var (

@@ -48,6 +48,7 @@ func (w outlineWriter) writeLine(l *outlineLine) {
 	w.String("kind", l.kindName)
 	w.Int("case", int64(l.caseIndex))
 	w.flag("inControl", l.inControl)
+	w.flag("isFinding", l.isFinding)
 	w.text("comment", l.Beside)
 	if len(l.Words) == 0 {
 		return
