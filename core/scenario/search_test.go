@@ -445,6 +445,7 @@ func TestSearchReportsItsBoundsAndExpectations(t *testing.T) {
 		`["crashes","at most 1"],["depth","at most 9"],["losing","promised"],`+
 		`["messages","may arrive again"],["writes","are instant"],`+
 		`["nodes","crash only between events"],["timers","never fire"],["nobody","is suspected"]]`)
+	require.Contains(t, output, `"diskBounds":[["writes","are instant"]]`)
 	require.Contains(t, output, `"claims":[{"line":5,"text":"expect safe"},`+
 		`{"line":6,"text":"expect depth 9"}]`)
 }

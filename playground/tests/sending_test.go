@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/narrator"
 	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
 )
 
 const firstDeliveryJS = `document.querySelector(".next-moves .delivery")`
@@ -95,7 +96,8 @@ func TestRunIsNotCalledAVariationBeforeItsStepsAreKnown(t *testing.T) {
 	t.Parallel()
 	entry, _ := library.Find("B-14")
 	server := serveWithCoreHeld(t)
-	p := navigateWith(t, desktop, server.URL, linkOf(t, []byte(entry.Text+"# a remark\n")), "")
+	shared := link.Link{Text: entry.Text + "# a remark\n"}
+	p := navigateWith(t, desktop, server.URL, shared.String(), "")
 	p.awaitText("h1", "Based on B-14")
 	server.release()
 	p.awaitText("h1", "Accepting a ballot without raising the promise")
