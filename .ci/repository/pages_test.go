@@ -186,8 +186,6 @@ var releasedAddresses = []string{
 	"native/docs/upgrade-older.md#the-npm-package",
 	"wasm/README.md",
 	"wasm/docs/replica.md",
-	"wasm/npm/REPLICATED-operations.md",
-	"wasm/npm/REPLICATED-tutorial.md",
 	"wasm/npm/REPLICATED.md",
 }
 

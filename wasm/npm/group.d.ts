@@ -11,8 +11,9 @@ declare const Base: abstract new () => unknown extends Brand ? object : Brand;
 /**
  * A Durable Object whose state is replicated across three objects. Extend this class, bind your
  * subclass with SQLite storage, and call it through `group`. See REPLICATED.md for a guide.
+ * For a new class, use `replicate` instead.
  *
- * A subclass should declare two static members, which REPLICATED-operations.md explains:
+ * A subclass should declare two static members, which that guide explains:
  * `version`, a positive integer, and `versionOf(command)`, which returns the version that a command
  * needs, or undefined for an unknown command.
  *
@@ -122,7 +123,7 @@ export interface Group<Command = unknown, Query = unknown> {
   read<Result = unknown>(query?: Query): Promise<Result>;
 }
 
-/** All calls of a group. REPLICATED-operations.md explains those that operate it. */
+/** All calls of a group. GROUPS.md explains those that operate it. */
 export interface GroupClient<Command = unknown, Query = unknown> extends Group<Command, Query> {
   /**
    * Executes a command exactly once, and returns the result of `apply` or throws its error. For ten

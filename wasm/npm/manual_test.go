@@ -93,7 +93,7 @@ func TestProgramsInTheManualPassTheTypeChecker(t *testing.T) {
 
 		importedName := regexp.MustCompile(`^// (seats2?\.js)\n`)
 		for i, code := range m.blocks(t, "js(?: worker| service)?", "README.md", "../docs/replica.md",
-			"REPLICATED.md", "REPLICATED-tutorial.md") {
+			"REPLICATED.md", m.tutorial(t)) {
 			// A block without imports is a fragment, and Vitest is not installed.
 			if !strings.Contains(code, "import ") || strings.Contains(code, `"vitest"`) {
 				continue
@@ -108,6 +108,10 @@ func TestProgramsInTheManualPassTheTypeChecker(t *testing.T) {
 			}
 			write(t, dir, name, code)
 			files = append(files, name)
+			// Several pages have this file. The tutorial's comes last, and its switch imports it.
+			if strings.HasPrefix(code, "// worker.js\n") {
+				write(t, dir, "worker.js", code)
+			}
 		}
 
 		options := strings.Fields(

@@ -60,8 +60,7 @@ func TestSimulationExampleInTheTestingGuideRuns(t *testing.T) {
 	eachManual(t, func(t *testing.T, m manual) {
 		dir := newProject(t)
 		block := regexp.MustCompile("(?s)// stock.test.mjs\n(.*?)\n```")
-		pages := m.page(t, "REPLICATED.md") + m.page(t, "REPLICATED-tutorial.md")
-		write(t, dir, "example.js", block.FindStringSubmatch(pages)[1])
+		write(t, dir, "example.js", block.FindStringSubmatch(m.page(t, "REPLICATED.md"))[1])
 		require.Regexp(t, `commands: [1-9]`, run(t, dir, "node", "example.js"))
 	})
 }

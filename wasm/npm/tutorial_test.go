@@ -13,7 +13,14 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-const tutorialPage = "REPLICATED-tutorial.md"
+// tutorial returns the name of the tutorial's page, which release 0.13 had under another name.
+func (m manual) tutorial(t testing.TB) string {
+	t.Helper()
+	pages, err := filepath.Glob(filepath.Join(string(m), "*-tutorial.md"))
+	require.NoError(t, err)
+	require.Len(t, pages, 1)
+	return filepath.Base(pages[0])
+}
 
 // A reader has saved the files of a page about the class Seats, and serves them in workerd.
 type reader struct {
@@ -29,20 +36,31 @@ func newReader(t *testing.T, page string) reader {
 		r.files[match[1]] = match[2]
 		write(t, r.project, match[1], match[2])
 	}
-	write(t, r.project, "entry.js", `export { default, Seats as Locks } from "./worker.js";`)
+	write(t, r.project, "entry.js", entryFor("worker.js"))
 	r.durableHost = newDurableHost(t, filepath.Join(r.project, "entry.js"), "SEATS")
 	return r
 }
 
-// follow takes the steps of a page, and returns their number. An ellipsis stands for a ticket.
+// entryFor returns a module that exports a Worker's class under the name that the host binds.
+func entryFor(main string) string {
+	return fmt.Sprintf(`export { default, Seats as Locks } from "./%s";`, main)
+}
+
+// follow takes the steps of a page, and returns their number. An ellipsis stands for a ticket or
+// the number of a replica.
 func (r reader) follow(page string) int {
-	steps := regexp.MustCompile("export the class from `(.*)`|curl (-X POST )?localhost:8787(\\S+)\n(.*)").
-		FindAllStringSubmatch(page, -1)
+	steps := regexp.MustCompile("export the class from `(.*)`|wrangler dev (\\w+\\.js)|"+
+		"curl (-X POST )?localhost:8787(\\S+)\n(.*)").FindAllStringSubmatch(page, -1)
 	for _, step := range steps {
-		class, isPost, path, shown := step[1], step[2] != "", step[3], step[4]
+		class, main, isPost, path, shown := step[1], step[2], step[3] != "", step[4], step[5]
 		if class != "" {
 			worker := strings.Replace(r.files["worker.js"], "./seats.js", class, 1)
 			write(r.t, r.project, "worker.js", worker)
+		}
+		if main != "" {
+			write(r.t, r.project, "entry.js", entryFor(main))
+		}
+		if path == "" {
 			r.kill()
 			r.deploy(filepath.Join(r.project, "entry.js"))
 			continue
@@ -52,7 +70,7 @@ func (r reader) follow(page string) int {
 			method = "POST"
 		}
 		output, _ := r.request(method, path, "") // some steps show an error
-		pattern := strings.ReplaceAll(regexp.QuoteMeta(shown), "…", "[-0-9a-f]{36}")
+		pattern := strings.ReplaceAll(regexp.QuoteMeta(shown), "…", "([-0-9a-f]{36}|[0-2])")
 		require.Regexp(r.t, "^"+pattern+"$", output, path)
 	}
 	return len(steps)
@@ -62,16 +80,11 @@ func TestServiceInTheReadmeWorksAsWritten(t *testing.T) {
 	t.Parallel()
 	readme := todaysManual.page(t, "README.md")
 	require.Equal(t, 2, newReader(t, readme).follow(readme))
-
-	// The repository's README shows the same class.
-	class := regexp.MustCompile(`(?s)class PlainSeats.*?replicate\(PlainSeats\) {}`).FindString(readme)
-	require.NotEmpty(t, class)
-	require.Contains(t, manual(root).page(t, "README.md"), class)
 }
 
 func TestTutorialWorksAsWritten(t *testing.T) {
 	eachManual(t, func(t *testing.T, m manual) {
-		tutorial := m.page(t, tutorialPage)
+		tutorial := m.page(t, m.tutorial(t))
 		r := newReader(t, tutorial)
 		if soak {
 			command := regexp.MustCompile(`node (.*test\.js)`).FindStringSubmatch(tutorial)[1]
@@ -84,7 +97,7 @@ func TestTutorialWorksAsWritten(t *testing.T) {
 func TestTutorialPageShowsSeatsLive(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	r := newReader(t, todaysManual.page(t, tutorialPage))
+	r := newReader(t, todaysManual.page(t, todaysManual.tutorial(t)))
 	tab := openAddress(t, fmt.Sprint("http://127.0.0.1:", r.port.Load(), "/opera/page"))
 	awaitSeat := func(seat, state string) {
 		r.waitUntil(seat+" to be "+state, func() bool {

@@ -11,8 +11,7 @@ import type { Check, Store } from "./store";
 
 const NO_FAILURES = { slot: 0, count: 0 };
 const CAUSES = "apply is not deterministic, or the class changed without a new version";
-const ADDED_FIELD =
-  'if the class has a new field, see "Adding a field" in REPLICATED-operations.md';
+const ADDED_FIELD = 'if the class has a new field, see "Adding a field" in REPLICATED.md';
 
 /** A difference after a restart. If it is `excused`, it does not show that the state is wrong. */
 export interface Finding {

@@ -48,7 +48,7 @@ const PRICES = { request: 0.15, message: 0.15 / 20, row: 1, second: 12.5 * 0.128
 const SAMPLE_MS = 50;
 
 const TABLE = [
-  { pace: "100 commands a second", everyMs: 10, commands: 500 },
+  { pace: "100 calls a second", everyMs: 10, commands: 500 },
   { pace: "One a second", everyMs: 1000, commands: 180 },
   { pace: "One every 3 s", everyMs: 3000, commands: 10 },
   { pace: "Each wakes the group", everyMs: QUIET_MS, commands: 10 },
@@ -57,7 +57,7 @@ const TABLE = [
 /** Returns the numbers in a row of the manual's table. */
 function figuresInManual(pace: string): number[] {
   const installed = import.meta.resolve("@synodlab/synod");
-  const manual = readFileSync(new URL("REPLICATED.md", installed), "utf8");
+  const manual = readFileSync(new URL("GROUPS.md", installed), "utf8");
   const row = manual.split(`| ${pace} |`)[1]?.split("\n")[0] ?? "";
   return (row.match(/[\d.]+/g) ?? []).map(Number);
 }
