@@ -42,6 +42,11 @@ const (
 	// Releasing memory takes at most 1/releaseBackoffFactor of the time, unless the store has
 	// shrunk.
 	releaseBackoffFactor = 100
+	// A snapshot or a backup may still use the values that a compaction has freed. An idle node
+	// therefore releases memory again after firstRecheckDelay, and then after twice as long each
+	// time. Beyond maxRecheckDelay, Go's own periodic collection finds them.
+	firstRecheckDelay = 4 * paxos.Time(time.Second)
+	maxRecheckDelay   = paxos.Time(time.Minute)
 )
 
 // A memoryChore is work that makes unused memory available again.
@@ -87,6 +92,8 @@ type memoryPlanner struct {
 	wasBusy          bool       // since memory was last released
 	storeShrank      bool       // since memory was last released
 	nextReleaseAt    paxos.Time
+	releasedAt       paxos.Time
+	recheckDelay     paxos.Time // from releasedAt; 0 if no recheck is planned
 }
 
 // plan notes a sample, and returns the chore that is due.
@@ -155,8 +162,13 @@ func (p *memoryPlanner) releaseIsDue(s *memoryState) bool {
 		return true
 	}
 	// Any other garbage may belong to the program that embeds the node.
-	return p.ownsProcess && s.now >= p.nextReleaseAt &&
-		(p.wasBusy || s.heap.reclaimable >= maxIdleGarbageBytes)
+	if !p.ownsProcess {
+		return false
+	}
+	if p.recheckDelay != 0 && s.now-p.releasedAt >= p.recheckDelay {
+		return true
+	}
+	return s.now >= p.nextReleaseAt && (p.wasBusy || s.heap.reclaimable >= maxIdleGarbageBytes)
 }
 
 // finish notes that a chore has run from began until now. complete is false if it was interrupted.
@@ -173,6 +185,13 @@ func (p *memoryPlanner) finish(chore memoryChore, began, now paxos.Time, complet
 		}
 		p.nextRepackAt = now + p.retryDelay
 	case releaseChore:
+		p.recheckDelay *= 2
+		if p.storeShrank {
+			p.recheckDelay = firstRecheckDelay
+		} else if p.recheckDelay > maxRecheckDelay {
+			p.recheckDelay = 0
+		}
+		p.releasedAt = now
 		p.wasBusy = false
 		p.storeShrank = false
 		p.nextReleaseAt = now + max(idleDelay, releaseBackoffFactor*(now-began))

@@ -131,6 +131,17 @@ func TestEmbeddedNodeDoesNotRepackForTheProgramsGaps(t *testing.T) {
 	require.Equal(t, map[memoryChore]int{collectChore: 1, repackChore: 1, releaseChore: 1}, chores)
 }
 
+func TestIdleNodeLooksAgainForValuesThatASnapshotHeld(t *testing.T) {
+	r := newPlannerRun(200)
+	r.ownsProcess = true
+	r.run(10, stayIdle)
+	r.storeBytes -= 100 << 20
+	require.Equal(t, map[memoryChore]int{collectChore: 1, releaseChore: 1}, r.run(1, stayIdle))
+	require.Equal(t, map[memoryChore]int{releaseChore: 2}, r.run(14, stayIdle))
+	require.Equal(t, map[memoryChore]int{releaseChore: 2}, r.run(60, stayIdle))
+	require.Empty(t, r.run(3600, stayIdle))
+}
+
 func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
 	r := newPlannerRun(1)
 	r.ownsProcess = true
