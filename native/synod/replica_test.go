@@ -73,6 +73,22 @@ func TestClusterFromAReplicaKeepsServingWhenTheVotersReturn(t *testing.T) {
 	c.requireServes(3, true)
 }
 
+func TestVoterWithTheSettingOfAReplicaIsReported(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newProcessCluster(t)
+	c.startAll()
+	c.awaitHealthy()
+
+	require.NoError(t, c.stop(3))
+	c.start(3, "--replica")
+	c.awaitStatus(1, `(?ms)^3 +(voter|leader) +yes.*\[replica_is_voter\]`)
+
+	require.NoError(t, c.stop(3))
+	c.start(3)
+	c.awaitStatus(0, "^healthy")
+}
+
 func TestReplicaWorksBesideThePreviousRelease(t *testing.T) {
 	old := previousRelease(t)
 	t.Parallel()
