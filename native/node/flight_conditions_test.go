@@ -68,6 +68,7 @@ func TestEveryRecordedConditionReachesTheAccountWithItsEnd(t *testing.T) {
 	require.ElementsMatch(t, []health.Name{
 		health.NotReady, health.Starting, health.CatchingUp, health.LoopStalled,
 		health.DiskReplaced, health.MembershipChanging,
+		health.AwaitingVote, // once it has ended, the account tells it as a step of the recovery
 	}, unrecorded)
 }
 
