@@ -122,9 +122,10 @@ func (s *Search) votesOfLine() (last []votes.Vote) {
 }
 
 // headingOfRunToVotes returns the title and the description of the run that answers `explore votes`.
+// Both describe the question, so that they stay true if the user continues the run.
 func (s *Search) headingOfRunToVotes() string {
-	about := s.voteCluster().DescribeVotes(s.votesOfLine())
-	return "title A run that ends with these last votes\n" + ProseLine("about", about) + "\n"
+	about := "The question was about these votes. " + s.voteCluster().DescribeVotes(s.votesOfLine())
+	return "title A run from a question about votes\n" + ProseLine("about", about) + "\n"
 }
 
 // unreachedVotesText is the detail of an expectation about votes for which there is no run.

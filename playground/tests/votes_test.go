@@ -36,7 +36,7 @@ func TestTypedVotesGetARunThatCanBeContinued(t *testing.T) {
 	p.requireNotBlank("votes-yes.png")
 
 	p.click(voteAnswer, "Open this run")
-	p.awaitText("h1", "A run that ends with these last votes")
+	p.awaitText("h1", "A run from a question about votes")
 	p.settle()
 	p.requireNotBlank("votes-run.png")
 	events := p.eventCount()
