@@ -108,13 +108,16 @@ func entriesInMessage(m *sim.Message) (batch trace.Entries, hasMore bool) {
 	return batch, len(batch.Names) > 1 || batch.Chosen || batch.ChosenPrefix > 0
 }
 
+// memberChangeName names a change of members wherever the trace's hash does not depend on it.
+const memberChangeName = "members"
+
 func entryName(e *paxos.Entry) string {
 	switch e.Kind {
 	case paxos.Value:
 		text, _, _ := bytes.Cut(e.Data, []byte{0}) // any padding follows a zero; see entryData
 		return string(text)
 	case paxos.Configure:
-		return "members"
+		return memberChangeName
 	}
 	return "no-op"
 }

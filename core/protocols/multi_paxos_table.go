@@ -46,7 +46,7 @@ func (m *multiPaxosServer) logDisplayText() sim.Value {
 	}
 	if now != m.logDisplayCache {
 		known := len(m.displayState.displayedMemberChanges)
-		m.encodeBuf = m.appendLogText(m.encodeBuf[:0], now.chosenPrefix)
+		m.encodeBuf = m.appendLogText(m.encodeBuf[:0], now.chosenPrefix, m.mentionMemberChange)
 		now.text = m.runConfig.Log.Names.OfBytes(m.encodeBuf)
 		for i := known; i < len(m.displayState.displayedMemberChanges); i++ {
 			m.displayState.displayedMemberChanges[i].logText = now.text
@@ -56,31 +56,52 @@ func (m *multiPaxosServer) logDisplayText() sim.Value {
 	return now.text
 }
 
+// LogText returns the log as in the state table, except that it names the changes of members.
+func (m *multiPaxosServer) LogText() string {
+	nameChange := func([]byte, paxos.Slot, paxos.Ballot) string { return memberChangeName }
+	return string(m.appendLogText(nil, m.replica.Prefix(), nameChange))
+}
+
+// mentionMemberChange returns the trace's name for a change of members, and notes that it follows
+// the text before, so that the playground can rename it. See TakeMentions.
+func (m *multiPaxosServer) mentionMemberChange(before []byte, s paxos.Slot, b paxos.Ballot) string {
+	m.displayState.displayedMemberChanges = append(
+		m.displayState.displayedMemberChanges,
+		memberChangeInStateTable{
+			slot:              s,
+			ballot:            b,
+			logTextMatchIndex: bytes.Count(before, []byte(sim.NoOp)),
+			chosen:            s <= m.replica.Prefix() || b == paxos.Certain,
+		})
+	return sim.NoOp
+}
+
 // appendLogText appends a text that shows the slots around prefix, the slot up to which the whole
 // log is chosen. Chosen values appear as they are, values that are only accepted in brackets, and
-// gaps as dots.
-func (m *multiPaxosServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
+// gaps as dots. An ellipsis stands for the earlier slots. nameChange names a change of members.
+func (m *multiPaxosServer) appendLogText(
+	dst []byte, prefix paxos.Slot, nameChange func([]byte, paxos.Slot, paxos.Ballot) string,
+) []byte {
+	var e paxos.Entry
 	first := max(prefix, maxDisplayedSlots) - maxDisplayedSlots + 1
+	end := first + 2*maxDisplayedSlots
+
+	// The replica keeps only a window of slots in memory, and none that a snapshot has replaced.
+	for first <= prefix && m.replica.Accepted(first, &e) == 0 {
+		first++
+	}
 	if first > 1 {
 		dst = append(dst, "… "...)
 	}
 
 	hole := 0
-	for s := first; s < first+2*maxDisplayedSlots; s++ {
-		var e paxos.Entry
+	for s := first; s < end; s++ {
 		text := ""
-		if b := m.replica.Accepted(s, &e); b != 0 {
+		switch b := m.replica.Accepted(s, &e); {
+		case b != 0 && e.Kind == paxos.Configure:
+			text = nameChange(dst, s, b)
+		case b != 0:
 			text = m.runConfig.Log.Names.Text(m.entryValue(&e))
-			if e.Kind == paxos.Configure {
-				m.displayState.displayedMemberChanges = append(
-					m.displayState.displayedMemberChanges,
-					memberChangeInStateTable{
-						slot:              s,
-						ballot:            b,
-						logTextMatchIndex: bytes.Count(dst, []byte(text)),
-						chosen:            s <= prefix || b == paxos.Certain,
-					})
-			}
 		}
 
 		if text == "" && s > prefix {

@@ -1,7 +1,9 @@
 package scenario
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/check"
@@ -40,6 +42,8 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 		w.Int("", int64(event))
 	}
 	w.Close(']')
+
+	r.writePromisesJSON(w)
 
 	schedule := "timed"
 	if h.ByHand {
@@ -81,6 +85,22 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.Strings("shapes", syntax.Shapes)
 	w.Close('}')
 	return w.Buf
+}
+
+// writePromisesJSON writes, by message, the entries of each promise that carries several.
+func (r *Run) writePromisesJSON(w *trace.JSONWriter) {
+	w.Open("promises", '{')
+	written := map[uint32]bool{}
+	for i := range r.Log.Records {
+		id := r.Log.Records[i].Message
+		batch := r.batches[id]
+		isPromise := batch.LastSlot == 0
+		if isPromise && len(batch.Names) > 1 && !written[id] {
+			written[id] = true
+			w.Strings(strconv.Itoa(int(id)), batch.Names)
+		}
+	}
+	w.Close('}')
 }
 
 // writeCodeJSON writes which code runs, and the options that differ from their defaults.
@@ -316,9 +336,17 @@ func (r *Run) Table(all bool) Table {
 		cells := make([]string, len(t.Nodes))
 		there := false
 		for n := range t.Nodes {
-			if c := r.readStateVar(sim.Node(n), row); c != trace.Absent {
-				cells[n] = r.formatStateValue(c, row, word)
-				there = true
+			c := r.readStateVar(sim.Node(n), row)
+			if c == trace.Absent {
+				continue
+			}
+			there = true
+			cells[n] = r.formatStateValue(c, row, word)
+
+			// The variable follows the trace, which calls a change of members a no-op.
+			replica, isReplica := r.World.Process(sim.Node(n)).(interface{ LogText() string })
+			if isReplica && name == "log" && len(r.Log.MemberChanges) > 0 {
+				cells[n] = cmp.Or(replica.LogText(), cells[n])
 			}
 		}
 

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,4 +42,30 @@ func TestLabelNamesAllEntriesOfItsMessage(t *testing.T) {
 		}
 		require.Contains(t, labels, label)
 	}
+}
+
+func TestTableMarksOmittedSlotsAndNamesChangesOfMembers(t *testing.T) {
+	const text = `protocol multi-paxos window=4
+servers S1 S2 S3
+spares S4
+clients C1
+S1 leads
+run 50ms
+C1 sends A to S1
+run 50ms
+crash S3
+members S1 S2 S4
+run 300ms
+C1 sends B to S1
+run 100ms
+`
+	file, err := Parse("", text, Known())
+	require.NoError(t, err)
+	r, err := First(file, Choice{})
+	require.NoError(t, err)
+
+	table := r.Table(false)
+	logs := table.Cells[slices.Index(table.Rows, "log")]
+	require.Equal(t, "… members members members B", logs[0])
+	require.Equal(t, "A", logs[2], "S3 still has its first slot")
 }

@@ -62,6 +62,8 @@ export interface Describe {
   mistake?: Mistake;
   /** The events of the notes that were written for a different run, and must not be shown. */
   withheld?: number[];
+  /** By message, the entries of each promise that has several. Its events show only the first. */
+  promises?: Record<number, string[]>;
   /** `leads` is true if one of the node's roles allows it to become leader. */
   nodes: { name: string; roles: string[]; leads: boolean }[];
   /** Whether the protocol takes commands from clients. */

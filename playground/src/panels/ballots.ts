@@ -44,7 +44,9 @@ const accepts = new EventIndex((trace, i) =>
 /** The events that carry a ballot, by the slot to which they apply. */
 const bySlot = new EventIndex((trace, i) => {
   if (trace.ballot(i) === NO_NUMBER) return undefined;
-  return trace.kind(i) === Kind.Promise ? "all" : slotAt(trace, i);
+  // A message that reports a vote may report those of the following slots too.
+  const reports = trace.kind(i) === Kind.Send && trace.vBallot(i) !== NO_NUMBER;
+  return trace.kind(i) === Kind.Promise || reports ? "all" : slotAt(trace, i);
 });
 
 const configurations = new EventIndex((trace, i) =>
@@ -61,6 +63,13 @@ export function slotsOf(trace: Trace, position: number): number[] {
 export function slotAt(trace: Trace, i: number): number {
   const slot = trace.slot(i);
   return slot === NO_NUMBER ? 0 : slot;
+}
+
+/** Returns the accepted values that event i reports, for consecutive slots from its own. */
+export function reportedValues(trace: Trace, describe: Describe, i: number): string[] {
+  const [first, ...others] = describe.promises?.[trace.message(i)] ?? [];
+  // The trace has the better name for a change of members.
+  return [trace.vValue(i) || (first ?? ""), ...others];
 }
 
 /** Returns the ballots of one slot after `position` events. A promise applies to all slots. */
@@ -112,7 +121,8 @@ export function ballotsOf(
       if (asked.carrier === trace.type(i)) asked.proposes.add(trace.value(i));
     } else if (kind === Kind.Send && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
-      if (promised >= 0) vote(i).reported = `${trace.vBallot(i)}: ${trace.vValue(i)}`;
+      const value = reportedValues(trace, describe, i)[slot - slotAt(trace, i)];
+      if (promised >= 0 && value) vote(i).reported = `${trace.vBallot(i)}: ${value}`;
     }
   }
   return [...ballots.values()].sort((a, b) => a.number - b.number);

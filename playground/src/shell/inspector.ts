@@ -9,6 +9,7 @@ import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { staysOut } from "../model/reasons";
 import type { Trace } from "../model/trace";
 import { accountOf } from "../model/trace-account";
+import { reportedValues } from "../panels/ballots";
 import { eventsOfValue, focusSection, follow } from "../panels/causes";
 import { questionLine } from "../panels/explore";
 import { faults, isolationItems, linkItems } from "../panels/faults";
@@ -102,18 +103,23 @@ function nodeAt(trace: Trace, i: number): number {
 }
 
 function fields(app: App, narrator: Narrator, i: number): TemplateResult {
-  const { trace } = app.run.state;
+  const { trace, describe } = app.run.state;
   const note = narrator.withholds(i) ? "" : trace.note(i);
   // A line of an account stores a timeline or a replay in the place of an accepted value.
   const isOfAccount = accountOf(trace).some(({ event }) => event === i);
   // The value of a violation is its explanation, which the sentence already gives.
   const isViolation = trace.kind(i) === Kind.Violation || note === Note.Violates;
+  const reported = isOfAccount || isViolation ? [] : reportedValues(trace, describe!, i);
+  const acceptedRows = reported.map((text, k): [string, unknown] => [
+    reported.length > 1 ? `accepted in slot ${trace.slot(i) + k}` : "accepted value",
+    value(app, text),
+  ]);
   const rows: [string, unknown][] = [
     ["ballot", number(trace.ballot(i))],
     ["accepted ballot", number(trace.vBallot(i))],
-    ["slot", number(trace.slot(i))],
+    ["slot", reported.length > 1 ? "" : number(trace.slot(i))],
     ["value", isViolation ? "" : value(app, trace.value(i))],
-    ["accepted value", isOfAccount || isViolation ? "" : value(app, trace.vValue(i))],
+    ...acceptedRows,
     ["state", narrator.state(i)],
     ["note", narrator.sentence(i).includes(note) ? "" : note],
     ["caused by", cause(app, trace.cause(i))],

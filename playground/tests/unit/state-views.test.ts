@@ -14,6 +14,24 @@ test("a later ballot proposes the value that its promises report", () => {
   assert.deepEqual(ballotsOf(trace, describe, 0, 0), []);
 });
 
+test("a promise with several entries reports each in its own slot", () => {
+  const { trace, describe } = runText(`protocol multi-paxos
+servers S1 S2 S3
+clients C1
+schedule by-hand
+S1 leads
+deliver all prepare
+deliver all promise
+C1 sends A B
+deliver all request
+S2 leads
+deliver prepare S2 -> S1
+`);
+  const reportOfS1 = (slot: number) =>
+    ballotsOf(trace, describe, trace.count, slot).at(-1)!.votes.get(0)!.reported;
+  assert.deepEqual([1, 2, 3].map(reportOfS1), ["1: A", "1: B", ""]);
+});
+
 test("the ballot table offers every slot in which a value was accepted", () => {
   const { trace } = run("B-26");
   assert.deepEqual(slotsOf(trace, trace.count), [1, 2, 3]);
