@@ -46,6 +46,19 @@ func TestTypedVotesGetARunThatCanBeContinued(t *testing.T) {
 	require.Greater(t, p.eventCount(), events)
 }
 
+func TestTypedVotesSurviveAChangeOfTheRules(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#new")
+	p.typeVote("A1", "4", "x")
+	p.clickOn(`document.querySelector("#story summary")`)
+	p.clickOn(`document.querySelector("#story input[type=checkbox]")`)
+	p.awaitText("#story", "teaching model")
+	p.settle()
+	require.Equal(t, "4x", eval[string](p,
+		`[...document.querySelectorAll(".vote-form input")].map((e) => e.value).join("")`))
+}
+
 func TestPhoneAsksAboutMoreAcceptorsAndSharesTheReason(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
@@ -88,4 +101,25 @@ func TestSevenAcceptorsAreAnsweredInThePage(t *testing.T) {
 	t.Log("the answer took", time.Since(start))
 	require.Contains(t, p.text(voteAnswer), "Only w or y can still be chosen.")
 	p.requireNotBlank("votes-seven.png")
+}
+
+func TestInspectorListsEveryEntryOfAPromise(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, linkOf(t, []byte(`protocol multi-paxos
+servers S1 S2 S3
+clients C1
+schedule by-hand
+S1 leads
+deliver all prepare
+deliver all promise
+C1 sends A B
+deliver all request
+S2 leads
+deliver prepare S2 -> S1
+`)))
+	p.click("#story", "Open in the workbench")
+	p.click("body", "Inspect")
+	p.awaitText("body", "accepted in slot 1")
+	p.awaitText("body", "accepted in slot 2")
 }

@@ -20,12 +20,14 @@ interface Column {
   value: string;
 }
 
-/** The visitor's input. It starts afresh with each run. */
+/** The visitor's input. It starts afresh with each question. */
 interface Draft {
   origin: string;
   /** The setup lines of the run, with the acceptors that the visitor has added. */
   setup: string;
   columns: Column[];
+  /** Whether the columns began with the votes of a question, rather than empty. */
+  isAsked: boolean;
 }
 
 let draft: Draft | undefined;
@@ -109,11 +111,16 @@ function draftOf(app: App, votes: LastVote[]): Draft {
     .filter((s) => !isHeading(s) && s.keyword !== "cites")
     .map((s) => `${s.text}\n`)
     .join("");
+  // A change of a rule or of the cluster must not erase votes that the visitor is still typing.
+  const isAsked = votes.length > 0;
+  const typed = draft && !draft.isAsked && !isAsked ? draft.columns : [];
   const columns = names.map((name, i) => {
+    const kept = typed.find((column) => column.name === name);
+    if (kept) return kept;
     const { ballot, value = "" } = votes[i] ?? {};
     return { name, ballot: value && String(ballot), value: typedValue(value) };
   });
-  draft = { origin, setup, columns };
+  draft = { origin, setup, columns, isAsked };
   return draft;
 }
 
