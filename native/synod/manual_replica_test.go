@@ -32,6 +32,7 @@ func TestReplicaPageWorksWordForWord(t *testing.T) {
 	r.nodes[4].stop()
 	r.awaitProblem("replica_away")
 	r.inShell("synod put greeting lost")
+	require.Contains(t, r.inShell("! synod init --take-over 4 2>&1"), "node 1 still answers")
 	for n := 1; n <= 3; n++ {
 		r.nodes[n].stop()
 	}

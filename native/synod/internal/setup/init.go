@@ -36,19 +36,22 @@ type plan struct {
 	dir            string
 	first          int // the number of the first new node
 	subject        int // the number of the node that moves, is rebuilt or takes over
+	ask            askFunc
 
 	resumed  bool // this run continues an interrupted one
 	complete bool // that run has written everything
 }
 
 // Command returns `synod init`.
-func Command() *cobra.Command {
-	p := plan{Retention: defaultRetention}
+func Command() *cobra.Command { return newCommand(askNode) }
+
+func newCommand(ask askFunc) *cobra.Command {
+	p := plan{Retention: defaultRetention, ask: ask}
 	c := &cobra.Command{
 		Use:   "init HOST...",
 		Short: "Prepare a cluster with TLS: a folder for each node, and one for you",
 		Long: `Prepare a cluster with mutual TLS, and print the commands that start and use it. This
-command only writes folders. It connects to no machine, and never overwrites a key. If it is
+command only writes folders. It changes no other machine, and never overwrites a key. If it is
 interrupted, repeat it.
 
   node-1, node-2, ...   each node's settings and certificate, for 'synod serve --config node-1'
@@ -71,7 +74,8 @@ addresses and the history to keep, and they never touch data. They update admin 
 for a drill, copy admin into another directory first, and name the copy with --config.
 
 With --add --replica, the new node keeps a copy of the data, as at another site, and never votes.
-If all voters are lost, --take-over makes the folders name that replica as the only node.`,
+If all voters are lost, --take-over makes the folders name that replica as the only node. It
+refuses while any other node answers.`,
 		Example: `  synod init 10.0.0.1 10.0.0.2 10.0.0.3
   synod init localhost localhost localhost
   synod init --cluster prod db1.example:4000 db2.example:4000 '[2001:db8::3]:4000'
@@ -82,13 +86,13 @@ If all voters are lost, --take-over makes the folders name that replica as the o
   synod init --restore 10.0.1.1 10.0.1.2 10.0.1.3`,
 		RunE: func(c *cobra.Command, hosts []string) error {
 			// Writing takes only a moment, so finish it rather than leave incomplete folders.
-			_, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			switch out, isSet := c.OutOrStdout(), c.Flags().Changed; {
 			case p.Replica && !p.Add:
 				return cli.BadInputf("--replica needs --add, because a replica joins an existing cluster")
 			case isSet("take-over"):
-				return p.takeOver(out, hosts, isSet)
+				return p.takeOver(ctx, out, hosts, isSet)
 			case isSet("move"):
 				return p.move(out, hosts, isSet)
 			case isSet("rebuild") || p.Restore:

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"context"
 	"io"
 	"io/fs"
 	"os"
@@ -9,14 +10,24 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
+// runInit runs the command as if no node answered.
 func runInit(args string) error {
-	c := Command()
+	return runInitAsking(args, func(context.Context, *remote.Flags, string) error {
+		return status.Error(codes.Unavailable, "connection refused")
+	})
+}
+
+func runInitAsking(args string, ask askFunc) error {
+	c := newCommand(ask)
 	c.SetArgs(strings.Fields(args))
 	c.SetOut(io.Discard)
 	c.SetErr(io.Discard)

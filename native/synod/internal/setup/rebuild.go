@@ -210,6 +210,8 @@ func (p *plan) rewriteNode(m member) error {
 		replaceMembers(e, p.All())
 		if m.Replica {
 			e.EditList("endpoint", func([]string) []string { return []string{m.Client()} })
+		} else {
+			e.Delete(replicaSetting) // the folder may date from before the node's promotion
 		}
 		if p.HistoryMinimum == "" {
 			e.Delete(minimumFlag) // a leftover copy must not turn it on again

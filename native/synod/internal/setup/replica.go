@@ -1,6 +1,8 @@
 package setup
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -28,21 +30,32 @@ func withoutReplicas(members []member) []member {
 	return slices.DeleteFunc(slices.Clone(members), func(m member) bool { return m.Replica })
 }
 
-// markReplicas records the new nodes that are replicas.
+// markReplicas records which of the new nodes are replicas.
 func (p *plan) markReplicas() error {
 	for _, m := range p.New {
-		if !m.Replica {
-			continue
+		var err error
+		if m.Replica {
+			err = safefile.Replace(m.markerIn(p.Admin), []byte(markerText), 0o644)
+		} else {
+			err = m.unmarkIn(p.Admin) // a removed replica may have had the number
 		}
-		if err := safefile.Replace(m.markerIn(p.Admin), []byte(markerText), 0o644); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (m member) unmarkIn(admin string) error {
+	if !exists(m.markerIn(admin)) {
+		return nil
+	}
+	return safefile.Remove(m.markerIn(admin))
+}
+
 // takeOver implements `synod init --take-over`. It can be repeated.
-func (p *plan) takeOver(out io.Writer, hosts []string, isSet func(flag string) bool) error {
+func (p *plan) takeOver(ctx context.Context, out io.Writer, hosts []string,
+	isSet func(flag string) bool) error {
 	if len(hosts) > 0 {
 		return cli.BadInputf("--take-over needs no host; add further nodes afterwards with --add")
 	}
@@ -66,6 +79,11 @@ func (p *plan) takeOver(out io.Writer, hosts []string, isSet func(flag string) b
 			p.Admin, m.Number)
 	}
 	m.Replica = false
+
+	others := slices.DeleteFunc(slices.Clone(members), func(o member) bool { return o.Number == m.Number })
+	if err := p.checkAreLost(ctx, out, settings, others); err != nil {
+		return err
+	}
 
 	dirs := []string{p.Admin}
 	// A folder with another key may belong to another cluster.
@@ -109,10 +127,14 @@ func keepOnly(out io.Writer, dir string, m member) error {
 	}); err != nil {
 		return err
 	}
-	if exists(m.markerIn(dir)) {
-		if err := safefile.Remove(m.markerIn(dir)); err != nil {
-			return err
-		}
+	if err := m.unmarkIn(dir); err != nil {
+		return err
+	}
+
+	// After a repeated run, the copy would pass for the settings of the old cluster.
+	if edited, err := os.ReadFile(file); err == nil && bytes.Equal(edited, text) {
+		fmt.Fprintf(out, "%s already names node %d as the only node.\n", file, m.Number)
+		return safefile.Remove(saved)
 	}
 
 	fmt.Fprintf(out, "%s now names node %d as the only node. The previous settings are in %s.\n",
@@ -128,6 +150,13 @@ func (p *plan) adviseRevocation(out io.Writer, kept member) {
 			files += " " + cli.ShellQuote(cert)
 		}
 	}
-	fmt.Fprintf(out, "\nLock the old nodes out, and copy the list to node %d:\n\n  synod cert revoke%s\n",
-		kept.Number, files)
+	if files == "" {
+		return
+	}
+	fmt.Fprintf(out, `
+A node that does not answer may only be cut off from here, and a revocation cannot be undone.
+Once you are sure, lock the old nodes out, and copy the list to node %d:
+
+  synod cert revoke%s
+`, kept.Number, files)
 }

@@ -1,10 +1,17 @@
 package setup
 
 import (
+	"context"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
 const votersEndpoints = "a:2379,[fd00::2]:2379,c:4000"
@@ -38,6 +45,49 @@ func TestRebuiltReplicaStaysAReplica(t *testing.T) {
 	require.Subset(t, settingsOf(t, "node-4"), want)
 }
 
+func TestPromotedReplicaIsRebuiltAsAVoter(t *testing.T) {
+	enterClusterWithReplica(t)
+	require.NoError(t, os.Remove("admin/node-4.replica"))
+	require.NoError(t, runInit("--rebuild 4"))
+	require.NotContains(t, settingsOf(t, "node-4"), "replica")
+}
+
+func TestVoterWithTheNumberOfARemovedReplicaIsNoReplica(t *testing.T) {
+	enterClusterWithReplica(t)
+	require.NoError(t, cli.EditSettings("admin", func(e cli.Editor) {
+		e.EditList("peers", func(peers []string) []string { return peers[:3] })
+	}))
+	for _, path := range []string{"node-4", "admin/node-4.crt", "admin/node-4.key"} {
+		require.NoError(t, os.RemoveAll(path))
+	}
+
+	require.NoError(t, runInit("--add e"))
+	require.NoError(t, os.RemoveAll("node-4"))
+	require.NoError(t, runInit("--rebuild 4"))
+	require.NotContains(t, settingsOf(t, "node-4"), "replica")
+}
+
+func TestReplicaDoesNotTakeOverWhileAnotherNodeAnswers(t *testing.T) {
+	enterClusterWithReplica(t)
+	before := filesIn(t, ".")
+	for _, answer := range []error{nil, status.Error(codes.PermissionDenied, "not root")} {
+		ask := func(_ context.Context, _ *remote.Flags, endpoint string) error {
+			if endpoint == "c:4000" {
+				return answer
+			}
+			return status.Error(codes.DeadlineExceeded, "timeout")
+		}
+		for _, folder := range []string{"admin", "node-4"} {
+			require.ErrorContains(t, runInitAsking("--take-over 4 --config "+folder, ask),
+				"node 3 still answers")
+		}
+	}
+	require.Equal(t, before, filesIn(t, "."))
+
+	require.NoError(t, os.Remove("admin/root.key"))
+	require.ErrorContains(t, runInit("--take-over 4"), "cannot be asked")
+}
+
 func TestRestoreMakesNoReplicaAVoter(t *testing.T) {
 	enterClusterWithReplica(t)
 	require.NoError(t, runInit("--add e"))
@@ -64,6 +114,9 @@ func TestOnlyAReplicaTakesOver(t *testing.T) {
 		require.Subset(t, settings, map[string]string{"peers": "4=far:2380", "endpoint": "far:2379"})
 		require.NotContains(t, settings, "replica")
 		require.NotContains(t, settings, "join")
+		saved, err := filepath.Glob(folder + "/synod.yaml.*")
+		require.NoError(t, err)
+		require.Len(t, saved, 1, "only the old cluster's settings are saved")
 	}
 
 	require.NoError(t, runInit("--add e"))
