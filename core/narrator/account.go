@@ -18,6 +18,7 @@
 //	log.go       a log: leaders, members, snapshots and duplicates
 //	slots.go     a log: why each entry is proposed, and when it is chosen
 //	ending.go    the state at the end
+//	open.go      a run by hand: the outcomes that further steps may change
 //
 // Helpers with many callers are marked go:noinline, which shortens the playground's download.
 package narrator
@@ -34,7 +35,8 @@ const UsualLength = 20
 // Options adapts an account to its reader. The zero value suits a scenario that is read as a whole.
 type Options struct {
 	// FirstAction is the first line of the scenario that a visitor has added, or 0. Each action
-	// from there on gets a line of its own.
+	// from there on gets a line of its own. Such an account is for the recipient of the visitor's
+	// link, so it calls the node You "the client".
 	FirstAction uint32
 	// Words is the notation for the labels of messages. The default is the scenario's own.
 	Words *diagram.Words
@@ -94,6 +96,7 @@ func Of(run *scenario.Run, options Options) *Account {
 	}
 	n := newNarrator(run)
 	n.Account = &Account{log: run.Log, options: options}
+	n.indexWaitingMessages()
 
 	var teller interface{ tell(i int) } = otherTeller{n}
 	var value *valueTeller

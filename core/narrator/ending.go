@@ -119,7 +119,7 @@ func (n *narrator) endWithLog() {
 
 // endWithUnchosen names the commands that have had a slot, but are not in the log.
 func (n *narrator) endWithUnchosen() {
-	f := Fact{Kind: LogLacks}
+	f := Fact{Kind: LogLacks, IsOpen: n.hasWaitingMessages}
 	for _, i := range n.requests {
 		value := n.records[i].Value
 		if c := n.commands[value]; c.isProposed && len(c.choices) == 0 && !n.isNoOp(Entry{Value: value}) {
@@ -182,10 +182,12 @@ func (n *narrator) endWithTransactions() {
 
 // endWithReplies counts the commands that were answered, and names the others.
 func (n *narrator) endWithReplies() {
-	f := Fact{Kind: CommandsAnswered, Needed: len(n.requests)}
+	f := Fact{Kind: CommandsAnswered, Needed: len(n.requests), IsOpen: n.hasWaitingMessages}
 	unanswered := make([][]Entry, len(n.log.Nodes))
 	for _, i := range n.requests {
-		if r := &n.records[i]; n.commands[r.Value].answered.Has(r.Node) {
+		r := &n.records[i]
+		f.Nodes = f.Nodes.With(r.Node)
+		if n.commands[r.Value].answered.Has(r.Node) {
 			f.Count++
 		} else {
 			unanswered[r.Node] = append(unanswered[r.Node], Entry{Value: r.Value})

@@ -20,6 +20,9 @@ type Fact struct {
 	Slot                int64
 	Count, Needed       int
 
+	// IsOpen is set if further steps of a run by hand may change the fact.
+	IsOpen bool
+
 	Entries []Entry
 	Parts   []Fact         // the items of a list within the sentence
 	Finding *check.Finding // a violation that has no record

@@ -23,7 +23,8 @@ type logTeller struct {
 	slots         map[int64]*slotHistory
 	votes         map[slotAt]events
 	executions    map[slotAt]events
-	amnesias      [trace.MaxNodes]events // at which each node loses all its votes
+	amnesias      [trace.MaxNodes]events   // at which each node loses all its votes
+	lastAttempts  [trace.MaxNodes]*attempt // the ballot that each node pursues at the end, or nil
 
 	// These describe the events that have been read so far.
 	highestLearned   [trace.MaxNodes]int64
@@ -60,6 +61,7 @@ func newLogTeller(n *narrator) *logTeller {
 	}
 	for i := range n.records {
 		t.indexEvent(i)
+		t.trackAttempt(i)
 		t.trackLearning(i)
 	}
 	clear(t.highestLearned[:])
@@ -71,7 +73,8 @@ func (t *logTeller) indexEvent(i int) {
 	here := ballotAt{r.Node, r.Ballot}
 	switch {
 	case t.isNote(i, trace.Round):
-		a := &attempt{node: r.Node, lead: never, promises: make([][]promisePart, len(t.log.Nodes))}
+		a := &attempt{node: r.Node, ballot: r.Ballot, lead: never}
+		a.promises = make([][]promisePart, len(t.log.Nodes))
 		t.attempts[here] = a
 		t.attemptAt[i] = a
 		t.owners[r.Ballot] = r.Node
@@ -155,7 +158,7 @@ func (t *logTeller) explain(i int, facts ...Fact) {
 	t.caption(i, false, facts...)
 }
 
-// tellElection tells the start of a ballot if a visitor has asked for it, or if it fails.
+// tellElection tells the start of a ballot if a visitor has asked for it, or if it makes no leader.
 func (t *logTeller) tellElection(i int) {
 	r := &t.records[i]
 	a := t.attemptAt[i]
@@ -165,6 +168,8 @@ func (t *logTeller) tellElection(i int) {
 	case t.isByHand(r.Line):
 		t.addAction(i, f)
 	case a.lead != never || t.isInFlight(i, 2):
+	case t.isOpen(a):
+		t.add(i, f)
 	// A node that is cut off would fail again and again.
 	case t.isFirst(FailsElection, int64(t.leaders), trace.Value(r.Node)):
 		f.Kind = FailsElection

@@ -17,6 +17,7 @@ const none = -1
 
 // A narrator holds the account that is being written, and what all protocols need to write it.
 type narrator struct {
+	openState
 	*Account
 	faultState
 	commandState

@@ -15,6 +15,7 @@ const never = math.MaxInt
 // An attempt is a ballot that a node has started for a log, with the promises that it has got.
 type attempt struct {
 	node       trace.Node
+	ballot     int64
 	lead       int             // the event at which it makes its node the leader, or never
 	promises   [][]promisePart // by sender
 	countsFrom []int           // likewise; see promisers

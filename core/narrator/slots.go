@@ -2,6 +2,7 @@ package narrator
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
@@ -191,6 +192,7 @@ func (t *logTeller) tellProposal(p *proposal, s *slotHistory) {
 		}
 		votes := about(FewVotes, p.event, trace.NoNode, p.entry)
 		votes.Quorum = p.voters
+		votes.IsOpen = t.isOpen(p.attempt) || slices.Contains(t.waitingAccepts, p.ballot)
 		if p.voters == 0 {
 			votes.Kind = NoVotes
 		}
@@ -320,6 +322,7 @@ func (t *logTeller) losers(i int, p *proposal, s *slotHistory) (facts []Fact) {
 		// A change of members has no identity by which to find it in another slot.
 		if len(choices) == 0 && rival.entry.Members == 0 {
 			f.Kind = Lost
+			f.IsOpen = t.hasWaitingMessages
 		}
 		facts = append(facts, f)
 	}

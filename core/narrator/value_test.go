@@ -433,6 +433,6 @@ func TestOpenValueEndsWithTheValuesThatCanBeChosen(t *testing.T) {
 
 func TestOutcomeCountsTheCommandsThatGetAReply(t *testing.T) {
 	r := tell(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nat 1s crash S1\nC1 sends m2\n")
-	require.Equal(t, Fact{Kind: CommandsAnswered, Event: none, Count: 1, Needed: 2}, r.Ending[0])
+	require.Equal(t, Fact{Kind: CommandsAnswered, Event: none, Nodes: r.nodes("C1"), Count: 1, Needed: 2}, r.Ending[0])
 	require.Equal(t, NoReply, r.Details[0].Kind)
 }

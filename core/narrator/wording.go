@@ -138,11 +138,30 @@ var templates = [numKinds]string{
 	StillWaits:        "{Nodes} <is|are> still waiting for the outcome of {entries}",
 	CommandAnswered:   "the client's command gets a reply",
 	CommandUnanswered: "the client's command gets no reply",
-	CommandsAnswered:  "the clients get replies to {count} of their {needed} commands",
+	CommandsAnswered:  "{Clients} get<s> replies to {count} of <its|their> {needed} commands",
 	StillDown:         "at the end, {Nodes} <is|are> down",
 	NoReply:           "{Node} <has|have> no reply to {entries}",
 	RandomLosses:      "{Count} message< is|s are> lost along the way",
 	Safe:              "no safety check fails in this run",
+}
+
+// openTemplate returns the wording of a fact that may still change, which must not sound final.
+func openTemplate(kind Kind) string {
+	switch kind {
+	case FewVotes:
+		return "so far, only {Quorum} <has|have> voted for {them} in this ballot"
+	case NoVotes:
+		return "no server has voted for {them} in this ballot yet"
+	case Lost:
+		return "so {Entries} lose<s> <its slot|their slots>, and <is|are> not yet chosen in another"
+	case LogLacks:
+		return "it lacks {Entries}, which <was|were> proposed but <is|are> not chosen yet"
+	case CommandUnanswered:
+		return "the client's command has no reply yet"
+	case CommandsAnswered:
+		return "{Clients} <has|have> replies to {count} of <its|their> {needed} commands"
+	}
+	return templates[kind]
 }
 
 const withTheRule = "with the rule in place, {Node} would have "

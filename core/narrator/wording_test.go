@@ -20,7 +20,9 @@ func TestEveryKindOfFactMakesASentence(t *testing.T) {
 		f.Kind = kind
 		f.Value, f.Entries, f.Nodes = 1, entries, check.SetOf(0)
 		f.Parts = []Fact{{Kind: ItsEntry, Entries: entries}}
-		require.Regexp(t, `^[^{}<>\[\]\x00]+\.$`, r.Text(f))
+		for _, f.IsOpen = range []bool{false, true} {
+			require.Regexp(t, `^[^{}<>\[\]\x00]+\.$`, r.Text(f))
+		}
 	}
 }
 
@@ -88,6 +90,42 @@ func TestWordsOfAMessageThatAVisitorDelays(t *testing.T) {
 	})
 	require.Contains(t, r.words(), "“accept tea” from S1 to S2 is held back.")
 	require.Equal(t, 1, strings.Count(r.words(), "held back"), r.words())
+	require.Contains(t, r.words(), "The client sends milk to S1.")
+}
+
+func TestWordsOfARunByHandLeaveItsOutcomeOpen(t *testing.T) {
+	const (
+		started  = "protocol multi-paxos\nservers S1..S3\nclients C1 C2\nschedule by-hand\nS1 leads\n"
+		proposed = started + "deliver all prepare\ndeliver all promise\nC1 sends A to S1\ndeliver all request\n"
+		replaced = proposed + "S2 leads\ndeliver prepare S2 -> S3\ndeliver promise S3 -> S2\n" +
+			"C2 sends B to S2\ndeliver all request\ndeliver accept S2 -> S3\n"
+	)
+	for _, c := range []struct{ text, want string }{
+		{started, "S1 starts an election with ballot 1."},
+		{started + "lose all prepare\n", "S1 starts an election with ballot 1."},
+		{started + "crash S1\n", "does not become the leader"},
+		{started + "S2 leads\ndeliver prepare S2 -> S1\n", "does not become the leader"},
+		{proposed, "So far, only S1 has voted for it in this ballot."},
+		{proposed, "The client's command has no reply yet."},
+		{proposed + "crash S1\n", "So far, only S1 has voted for it in this ballot."},
+		{proposed + "lose all accept\ncrash S1\n", "Only S1 votes for it in this ballot."},
+		{replaced, "So A loses its slot, and is not yet chosen in another."},
+		{replaced, "It lacks A, which was proposed but is not chosen yet."},
+	} {
+		r := tell(t, c.text)
+		require.Contains(t, r.words()+r.Text(r.Ending...), c.want, c.text)
+	}
+}
+
+func TestWordsForOneClientAndForSeveralAlternatives(t *testing.T) {
+	r := tell(t, "protocol single-server\nservers S1\nclients C1\nC1 sends a b c\n")
+	require.Equal(t, "The client gets replies to 3 of its 3 commands.", r.Text(r.Ending...))
+
+	f := Fact{Kind: CanChooseOnly}
+	for _, name := range []string{"a", "b", "c"} {
+		f.Entries = append(f.Entries, Entry{Value: r.run.Log.Names.Of(name)})
+	}
+	require.Contains(t, r.Text(f), "only a, b or c.")
 }
 
 func TestLongListsCountTheRest(t *testing.T) {

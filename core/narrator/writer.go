@@ -54,6 +54,9 @@ const keepCase = "\x00"
 
 func (w *writer) phrase(f *Fact) string {
 	template := templates[f.Kind]
+	if f.IsOpen {
+		template = openTemplate(f.Kind)
+	}
 	if f.Kind == Happens {
 		template = w.templateOf(&w.log.Records[f.Event])
 	}
@@ -74,13 +77,16 @@ func (w *writer) templateOf(r *trace.Record) string {
 	}
 
 	predicate, hasSubject := strings.CutPrefix(template, "{node} ")
-	if !hasSubject || w.log.Nodes[r.Node] != you {
+	if !hasSubject || w.log.Nodes[r.Node] != you || w.isForRecipient() {
 		return template
 	}
 	verb, _, _ := strings.Cut(predicate, " ")
 	rest := strings.ReplaceAll(predicate[len(verb):], " its ", " your ")
 	return "{node} " + strings.TrimSuffix(strings.Replace(verb, "shes", "sh", 1), "s") + rest
 }
+
+// isForRecipient reports whether the actions are those of someone else, so that the reader is not "you".
+func (w *writer) isForRecipient() bool { return w.options.FirstAction != 0 }
 
 // fill returns the text of a template, and whether the fact has all its fields.
 func (w *writer) fill(template string, f *Fact) (text string, isComplete bool) {
@@ -140,11 +146,16 @@ func (w *writer) field(name string, f *Fact) (string, number) {
 		return w.entries(f.Entries), numberOf(len(f.Entries))
 	case "alternatives":
 		for i, e := range f.Entries {
-			if i > 0 {
+			if i > 0 && i == len(f.Entries)-1 {
 				text += " or "
+			} else if i > 0 {
+				text += ", "
 			}
 			text += w.value(e.Value)
 		}
+	case "clients":
+		form := numberOf(f.Nodes.Len())
+		return [...]string{"the client", "the clients"}[form], form
 	case "slots":
 		return slotsText(f.Entries), numberOf(len(f.Entries))
 	case "count":
@@ -220,6 +231,8 @@ func (w *writer) nodes(set check.Set) (string, number) {
 	for node, name := range w.log.Nodes {
 		switch {
 		case !set.Has(trace.Node(node)):
+		case name == you && w.isForRecipient():
+			names = append(names, "the client")
 		case name == you && set.Len() == 1:
 			return "you", secondPerson
 		case name == you:

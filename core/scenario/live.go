@@ -33,7 +33,7 @@ func (r *Run) hasEventOrStepDueBefore(at sim.Micros) bool {
 // reached. The step cannot raise the largest command size or enable wiping disks, because the
 // original text determines both.
 func (r *Run) Append(s *Step) error {
-	if r.isManuallyScheduled() || s.When.Kind != syntax.At || s.When.Time < r.advancedToTime ||
+	if r.IsManuallyScheduled() || s.When.Kind != syntax.At || s.When.Time < r.advancedToTime ||
 		isWaitStep(s) {
 		return r.errorAt(s.Pos, "this step cannot be added to a run in progress",
 			"`at TIME`, with a time that the run has not passed")

@@ -5,9 +5,9 @@ import "github.com/synodlab/synod/core/scenario/internal/syntax"
 // This file implements the `rest` step, which switches a timed run to manual scheduling. After it,
 // nothing happens unless a step says so.
 
-// isManuallyScheduled reports whether the run is scheduled manually, so that nothing happens unless
+// IsManuallyScheduled reports whether the run is scheduled manually, so that nothing happens unless
 // a step says so.
-func (r *Run) isManuallyScheduled() bool { return r.Scenario.Header.ByHand || r.switchedToManual }
+func (r *Run) IsManuallyScheduled() bool { return r.Scenario.Header.ByHand || r.switchedToManual }
 
 // isPendingManualScheduling reports whether s is a `rest` step (a switch to manual scheduling) that
 // is waiting for the steps above it to finish.
@@ -80,7 +80,7 @@ func (r *Run) startManualScheduling(c *stepSequence) {
 		if x == c {
 			break
 		}
-		if !x.finished() && !x.repeats && !r.isManuallyScheduled() {
+		if !x.finished() && !x.repeats && !r.IsManuallyScheduled() {
 			r.scheduler.reportNextStepAsUnexecuted(r, x)
 		}
 		x.nextIndex = len(x.statements)

@@ -46,7 +46,7 @@ func TestCounterexampleReproducesTheSearchStartState(t *testing.T) {
 		require.NoError(t, err)
 		replayed := beginRun(t, search.scenarioFromPath(nil))
 		require.NoError(t, replayed.Finish(), steps)
-		require.True(t, replayed.isManuallyScheduled(), "%s\n%v", search.scenarioFromPath(nil),
+		require.True(t, replayed.IsManuallyScheduled(), "%s\n%v", search.scenarioFromPath(nil),
 			replayed.neverRunSteps)
 		require.Equal(t, sub.World.StateHash(), replayed.World.StateHash(),
 			search.scenarioFromPath(nil))

@@ -128,7 +128,7 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *syntax.Move, m messageMatcher
 	// Fail now, with a helpful message, if no matching message can appear later. That is the case
 	// if the run is scheduled manually, if the verb is `release` (a new message is not held), or if
 	// the message selected by #n has already been sent.
-	if r.isManuallyScheduled() || a.Verb == syntax.Release ||
+	if r.IsManuallyScheduled() || a.Verb == syntax.Release ||
 		(m.ordinal > 0 && r.nthMessageID(&m) != 0) {
 		reason := r.endpointsErrorPrefix(s, &m) + "no such message is in flight"
 		if !s.Try && !r.maySkipStep(s) {

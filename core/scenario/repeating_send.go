@@ -23,7 +23,7 @@ type repeatingSend struct {
 
 // beginRepeatingSend starts a repeating send (`every 5s`) for each client that step s names.
 func (r *Run) beginRepeatingSend(s *Step, a *syntax.Send) {
-	if r.isManuallyScheduled() {
+	if r.IsManuallyScheduled() {
 		r.recordStepResult(s, "`every` needs a timed schedule, but this run is scheduled by hand")
 		return
 	}
@@ -79,7 +79,7 @@ func (r *Run) sendRepeatedCommand(c *stepSequence) {
 // schedules the next command.
 func (r *Run) continueRepeatingSend(v sim.Value) {
 	for _, c := range r.scheduler.sequences {
-		if c.repeatingSend == nil || r.isManuallyScheduled() {
+		if c.repeatingSend == nil || r.IsManuallyScheduled() {
 			return // repeating sends are at the front of the list
 		}
 		if c.finished() && c.repeatingSend.lastCommand == v {

@@ -265,7 +265,7 @@ func (r *Run) Advance(n int) (over bool) {
 		if r.startManualSchedulingIfDue() {
 			continue
 		}
-		if r.isManuallyScheduled() {
+		if r.IsManuallyScheduled() {
 			r.advanceManualSchedule()
 		} else {
 			r.advanceTimedSchedule()

@@ -39,7 +39,7 @@ func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
 	}
 
 	r.scheduler.activeWait = g
-	if r.isManuallyScheduled() {
+	if r.IsManuallyScheduled() {
 		// In a manually scheduled run, make the time limit relative to the current time, and
 		// restart the timers, which were suspended.
 		g.timeLimit += r.World.Now
@@ -67,7 +67,7 @@ func (r *Run) isWaitStepDone(g *activeWaitStep, next sim.Micros, any bool) bool 
 func (r *Run) endWaitStep(g *activeWaitStep) {
 	r.advanceTo(max(r.World.Now, g.endTime))
 	r.scheduler.activeWait = nil
-	if r.isManuallyScheduled() {
+	if r.IsManuallyScheduled() {
 		r.World.Rest()
 	}
 	r.countFinishedWaitStep(g.sequence)

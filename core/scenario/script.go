@@ -180,7 +180,7 @@ func (r *Run) startStepSequence(c *stepSequence) {
 			c.dueAt = sim.Micros(x.At)
 		}
 	case *Step:
-		c.awaitsTrigger = syntax.IsRest(x) && !r.isManuallyScheduled()
+		c.awaitsTrigger = syntax.IsRest(x) && !r.IsManuallyScheduled()
 		if c.awaitsTrigger {
 			return
 		}
@@ -332,7 +332,7 @@ func (r *Run) wakeWaitingStepSequences() bool {
 // counts as finished, because later statements would otherwise wait for it forever.
 func (r *Run) abandonStepSequence(c *stepSequence) {
 	for _, s := range c.statements[c.nextIndex:] {
-		if isWaitStep(s) && !r.isManuallyScheduled() {
+		if isWaitStep(s) && !r.IsManuallyScheduled() {
 			r.scheduler.numFinishedWaitSteps++
 		}
 	}

@@ -185,6 +185,6 @@ func (s *Search) hasRandomFaults() bool {
 // condition, a message or a disk write.
 func (s *Search) startsWithRunInProgress() bool {
 	sub, err := s.replaySetupSteps(nil)
-	return err == nil && (!sub.isManuallyScheduled() || sub.hasUnfinishedStepsBefore(nil) ||
+	return err == nil && (!sub.IsManuallyScheduled() || sub.hasUnfinishedStepsBefore(nil) ||
 		len(sub.messageRules)+len(sub.crashesOnSend)+len(sub.crashesOnWrite) > 0)
 }
