@@ -35,6 +35,13 @@ func TestTypedVotesGetARunThatCanBeContinued(t *testing.T) {
 	require.Empty(t, p.accessibilityViolations())
 	p.requireNotBlank("votes-yes.png")
 
+	// The answer applies only to the votes that were asked about.
+	p.clickOn(element(`[aria-label="Value of A1"]`))
+	p.typeText("x")
+	p.awaitText(voteAnswer, "You have changed the votes.")
+	require.NotContains(t, p.text(voteAnswer), "Yes")
+	eval[bool](p, `document.execCommand("delete")`)
+
 	p.click(voteAnswer, "Open this run")
 	p.awaitText("h1", "A run from a question about votes")
 	p.settle()
@@ -83,6 +90,19 @@ func TestPhoneAsksAboutMoreAcceptorsAndSharesTheReason(t *testing.T) {
 	recipient.awaitText(voteAnswer, "A1, A3 and A4 would force x")
 	require.Empty(t, recipient.accessibilityViolations())
 	recipient.requireNotBlank("votes-no-phone.png")
+}
+
+func TestOutcomeDoesNotCoverTheButtonsOfARunWithSevenAcceptors(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, viewport{width: 1280, height: 800}, linkOf(t, []byte("protocol paxos\nproposers P1 P2\n"+
+		"acceptors A1..A7\nexplore votes (1,apple) (2,banana) (3,cherry) none (4,apple) (5,banana) none\n")))
+	p.click(voteAnswer, "Open this run")
+	p.awaitText("h1", "A run from a question about votes")
+	p.settle()
+	p.click("#story", "Continue from here")
+	p.awaitText(".ending", "So far")
+	p.wait(fullyVisible(".next-moves > :nth-child(2 of .delivery)"))
 }
 
 // These are the hardest known votes of seven acceptors; see core/internal/votes.

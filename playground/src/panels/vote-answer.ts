@@ -9,7 +9,9 @@ import { icon } from "../ui/icons";
 import { withCodeSpans } from "./placeholder";
 import { button, controls, explorations, isSearchAlone } from "./search-results";
 import type { SettingsApp } from "./settings-form";
-import { canAskAboutVotes, focusIfAsked, voteForm } from "./vote-form";
+import { canAskAboutVotes, focusIfAsked, isEdited, voteForm } from "./vote-form";
+
+const ASK_AGAIN = html`<p class="outcome">You have changed the votes. Ask again to get their answer.</p>`;
 
 /** Returns the answer, if the scenario asks one question about votes and does nothing else. */
 export function soleAnswer(app: App): VoteAnswer | undefined {
@@ -26,21 +28,27 @@ export function voteAnswers(
 ): TemplateResult {
   // Stop, or Search again. A run that the search has found has its own button.
   const actions = x.reached.length ? nothing : controls(app, x, isRunning);
-  return html`${x.answers.map(
-    (answer) => html`<section class="board searches vote-answer">
+  const explanation = (answer: VoteAnswer) => html`${answer.reasons.map(passage)}
+    <div class="actions">${answer.way ? openButton(app, answer.way) : actions}</div>
+    ${
+      answer.outlook
+        ? html`<h2>What can be chosen next?</h2>
+          ${answer.outlookReasons.map(passage)}`
+        : nothing
+    }`;
+  return html`${x.answers.map((answer) => {
+    const isOutdated = hasForm(app, answer) && isEdited(app, answer.votes);
+    return html`<section class="board searches vote-answer">
       ${question(app, x, answer)}
       <div role="status" aria-busy=${!x.over} tabindex="-1"
-        ${ref((box) => focusIfAsked(x.text, box))}>${verdict(answer, x.over)}</div>
-      ${answer.reasons.map(passage)}
-      <div class="actions">${answer.way ? openButton(app, answer.way) : actions}</div>
-      ${
-        answer.outlook
-          ? html`<h2>What can be chosen next?</h2>
-            ${answer.outlookReasons.map(passage)}`
-          : nothing
-      }
-    </section>`,
-  )}`;
+        ${ref((box) => focusIfAsked(x.text, box))}>${isOutdated ? ASK_AGAIN : verdict(answer, x.over)}</div>
+      ${isOutdated ? nothing : explanation(answer)}
+    </section>`;
+  })}`;
+}
+
+function hasForm(app: App, answer: VoteAnswer): boolean {
+  return answer === soleAnswer(app) && answer.votes.length > 0 && canAskAboutVotes(app);
 }
 
 function question(app: App, x: Exploration, answer: VoteAnswer): TemplateResult {
@@ -52,9 +60,8 @@ function question(app: App, x: Exploration, answer: VoteAnswer): TemplateResult 
 
   const { args } = statementOf(x.text);
   const bounds = args[0] === "votes" ? args.slice(1 + answer.votes.length) : [];
-  const hasForm = isSole && answer.votes.length > 0 && canAskAboutVotes(app);
   return html`${isInHeading ? nothing : words}
-    ${hasForm ? voteForm(app, answer.votes, bounds) : nothing}`;
+    ${hasForm(app, answer) ? voteForm(app, answer.votes, bounds) : nothing}`;
 }
 
 /** A "no" is an answer like a "yes", and not a failure, so neither has a color. */

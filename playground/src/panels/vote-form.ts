@@ -28,6 +28,8 @@ interface Draft {
   columns: Column[];
   /** Whether the columns began with the votes of a question, rather than empty. */
   isAsked: boolean;
+  /** The `contentOf` the columns when the draft began. */
+  initial: string;
 }
 
 let draft: Draft | undefined;
@@ -120,8 +122,20 @@ function draftOf(app: App, votes: LastVote[]): Draft {
     const { ballot, value = "" } = votes[i] ?? {};
     return { name, ballot: value && String(ballot), value: typedValue(value) };
   });
-  draft = { origin, setup, columns, isAsked };
+  draft = { origin, setup, columns, isAsked, initial: contentOf(columns) };
   return draft;
+}
+
+/** Whether the form shows other votes than the given ones, so that their answer does not apply. */
+export function isEdited(app: App, votes: LastVote[]): boolean {
+  const { columns, initial } = draftOf(app, votes);
+  return contentOf(columns) !== initial;
+}
+
+function contentOf(columns: Column[]): string {
+  return JSON.stringify(
+    columns.map(({ ballot, value }) => [ballot && Number(ballot), value.trim()]),
+  );
 }
 
 function voteWord({ ballot, value }: Column): string {
