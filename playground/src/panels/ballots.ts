@@ -72,6 +72,14 @@ export function reportedValues(trace: Trace, describe: Describe, i: number): str
   return [trace.vValue(i) || (first ?? ""), ...others];
 }
 
+/** Returns what the promise that event i sends reports about a slot, or "". */
+function reportOf(trace: Trace, describe: Describe, i: number, slot: number): string {
+  // In this protocol, several votes form one set, in which each has its own slot and round.
+  if (describe.protocol === "rounds" && trace.slot(i) === NO_NUMBER) return trace.vValue(i);
+  const value = reportedValues(trace, describe, i)[slot - slotAt(trace, i)];
+  return value ? `${trace.vBallot(i)}: ${value}` : "";
+}
+
 /** Returns the ballots of one slot after `position` events. A promise applies to all slots. */
 export function ballotsOf(
   trace: Trace,
@@ -121,8 +129,8 @@ export function ballotsOf(
       if (asked.carrier === trace.type(i)) asked.proposes.add(trace.value(i));
     } else if (kind === Kind.Send && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
-      const value = reportedValues(trace, describe, i)[slot - slotAt(trace, i)];
-      if (promised >= 0 && value) vote(i).reported = `${trace.vBallot(i)}: ${value}`;
+      const report = reportOf(trace, describe, i, slot);
+      if (promised >= 0 && report) vote(i).reported = report;
     }
   }
   return [...ballots.values()].sort((a, b) => a.number - b.number);

@@ -32,6 +32,24 @@ deliver prepare S2 -> S1
   assert.deepEqual([1, 2, 3].map(reportOfS1), ["1: A", "1: B", ""]);
 });
 
+test("a promise of rounds that reports several slots is shown in each of them", () => {
+  const { trace, describe } = runText(`protocol rounds
+servers S1 S2 S3
+clients C1
+C1 sends A B to S1
+run 100ms
+cut S1 <-> S2
+C1 sends C D to S1
+run 100ms
+S2 leads
+run 100ms
+`);
+  for (const slot of [3, 4]) {
+    const { votes } = ballotsOf(trace, describe, trace.count, slot).find((b) => b.number === 2)!;
+    assert.equal(votes.get(2)!.reported, "{(3,1,C)(4,1,D)}");
+  }
+});
+
 test("the ballot table offers every slot in which a value was accepted", () => {
   const { trace } = run("B-26");
   assert.deepEqual(slotsOf(trace, trace.count), [1, 2, 3]);
