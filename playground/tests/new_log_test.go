@@ -51,6 +51,15 @@ C, chosen in ballot 5, executed; B, chosen in ballot 9, executed`
 	p.sendLink(desktop, copyButton).awaitLogs(logs)
 }
 
+func TestLinkToALogEndsOnTheLastEventThatMattered(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, linkOf(t, []byte("protocol multi-paxos\nservers S1..S3\nclients C1\n"+
+		"schedule by-hand\nS1 leads\ndeliver all prepare\ndeliver all promise\nC1 sends A to S1\n"+
+		"deliver all request\ndeliver accept S1 -> S2\ndeliver accept S1 -> S3\n")))
+	p.awaitText(".happening", "A is chosen in slot 1")
+}
+
 func TestLogOnAPhoneRecoversFromALostRequestAndStartsAgain(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
@@ -75,6 +84,6 @@ func TestLogOnAPhoneRecoversFromALostRequestAndStartsAgain(t *testing.T) {
 	p.wait(delivery("prepare"))
 	p.change(v, namedButton("5 servers"), namedButton("S5 leads"), namedButton("One value"))
 	p.wait(namedButton("P1 proposes tea"))
-	p.change(v, namedButton("Redo"))
+	p.change(v, namedButton("Undo"))
 	p.awaitText(detailsOf("S5"), "ballot")
 }

@@ -58,14 +58,26 @@ export function withReason(app: App, sentence: string, event: number): string {
   const { reading, staged } = app.store.state;
   // Only the Workbench has room for both, and its users examine single events.
   if (!reading && !staged) return reason ? `${sentence} ${reason}` : sentence;
+  const isIncidental = isIdle(narrator, event) || (reading && endsReceivedLog(app, event));
   return (
     reason ||
     captionInStep(narrator, event, false) ||
-    (isIdle(narrator, event) && lastThatMattered(narrator, event)) ||
+    (isIncidental && lastThatMattered(narrator, event)) ||
     // On the page to read, one click sends a whole broadcast.
     (reading && broadcastAt(narrator, event)) ||
     sentence
   );
+}
+
+/**
+ * Whether an event is the last visible one of a log that the visitor has not changed. Such a link
+ * opens there, although its last message is often only routine.
+ */
+function endsReceivedLog(app: App, event: number): boolean {
+  const { describe, trace, branch } = app.run.state;
+  if (!describe?.hasLog || branch > 0 || isOwnRun(app)) return false;
+  const last = trace.count - 1;
+  return event >= (app.run.narrator!.isHiddenEnd(last) ? app.run.steps.snap(last) - 1 : last);
 }
 
 export function changes(app: App): Part {

@@ -151,6 +151,13 @@ export async function startOver(app: App, text: string): Promise<void> {
   app.go(app.run.state.trace.count);
 }
 
+/** Replaces the run by another kind of run. Undo brings it back. */
+export async function switchRun(app: App, text: string): Promise<void> {
+  await app.session.switchTo(text);
+  await settled(app);
+  app.go(app.run.state.trace.count);
+}
+
 /** Undoes the last action. An answer that was opened without its history loses its last step. */
 export async function undo(app: App): Promise<void> {
   if (app.session.canUndo || !isExercise(app)) return await app.session.undo();

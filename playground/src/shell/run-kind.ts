@@ -3,7 +3,7 @@
 import { html, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { EMPTY_RUN } from "../state/url-state";
-import { enqueue, startOver } from "./moves";
+import { enqueue, switchRun } from "./moves";
 
 /** The numbers of servers that a new log can have. */
 const SIZES = [3, 5];
@@ -17,12 +17,12 @@ schedule by-hand
 `;
 }
 
-/** Renders the choice. Another choice begins again, and Redo returns to the run that it replaced. */
+/** Renders the choice. Another choice begins again, and Undo returns to the run that it replaced. */
 export function runKind(app: App): TemplateResult {
   const { hasLog = false, nodes = [] } = app.run.state.describe ?? {};
   const servers = nodes.filter(({ roles }) => roles.includes("server")).length;
   const option = (name: string, isChosen: boolean, text: string) => {
-    const begin = () => enqueue(app, () => startOver(app, text));
+    const begin = () => enqueue(app, () => switchRun(app, text));
     return html`<button aria-pressed=${isChosen} @click=${isChosen ? undefined : begin}>${name}</button>`;
   };
   const sizes = html`<div class="views" role="group" aria-label="Size of the cluster">

@@ -27,14 +27,19 @@ export interface Branches {
 export const none: Branches = { branches: [], branch: 0 };
 
 /** Adds a branch with a text, or switches to the existing branch that has this text. */
-export function grow(
+export function grow(tree: Branches, text: string, said: string, position: number): Branches {
+  const known = tree.branches.find((b) => b.text === text);
+  if (known) return { branches: tree.branches, branch: known.id };
+  return withChild(tree, text, said, position);
+}
+
+/** Adds a branch below the one that is shown, even if another branch has the same text. */
+export function withChild(
   { branches, branch: parent }: Branches,
   text: string,
   said: string,
   position: number,
 ): Branches {
-  const known = branches.find((b) => b.text === text);
-  if (known) return { branches, branch: known.id };
   const id = branches.length;
   const made = { id, parent, text, canonical: "", position, said, next: -1 };
   return { branches: [...branches, made], branch: id };

@@ -8,7 +8,7 @@ import type { Cores } from "../engine/cores";
 import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
 import { loadParser } from "../engine/statements";
 import { Trace } from "../model/trace";
-import { type Branch, grow, RecentRuns, root } from "./branches";
+import { type Branch, grow, RecentRuns, root, withChild } from "./branches";
 import { entryOf } from "./catalog";
 import { detailFlag } from "./detail";
 import { type Landing, landingPosition, type Opening } from "./landing";
@@ -308,6 +308,16 @@ export class Session {
     const { branches, branch } = grow(this.run.state, text, "a new start", 0);
     this.run.set({ branches });
     this.markForRedo(branch);
+    await this.visit(branch);
+  }
+
+  /** Shows another beginning, from which Undo returns. The run that it replaces stays in My runs. */
+  async switchTo(text: string): Promise<void> {
+    const said = "a new start";
+    // A run that was just opened has no tree of branches yet.
+    if (!this.run.state.branches.length) return await this.rewrite(text, said, "");
+    const { branches, branch } = withChild(this.run.state, text, said, 0);
+    this.run.set({ branches });
     await this.visit(branch);
   }
 
