@@ -119,7 +119,7 @@ func TestSevenAcceptorsAreAnsweredInThePage(t *testing.T) {
 	p.click(".vote-form", "Can this happen?")
 	p.awaitText(voteAnswer, "Ballot 403: ")
 	t.Log("the answer took", time.Since(start))
-	require.Contains(t, p.text(voteAnswer), "Only w or y can still be chosen.")
+	require.Contains(t, p.text(voteAnswer), "Only y or w can still be chosen.")
 	p.requireNotBlank("votes-seven.png")
 }
 
