@@ -95,7 +95,7 @@ func TestEditorErrorIsFullyVisible(t *testing.T) {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			p := open(t, v, "")
 			p.press(".tabs", "Scenario")
-			p.newScenario("Two proposers")
+			p.newScenario("A hundred runs")
 			p.wait(`document.querySelector(".editor").shadowRoot.activeElement`)
 			p.settle()
 			p.typeText("soon")

@@ -134,7 +134,7 @@ func TestBadLessonLinkIsRefusedWithItsReason(t *testing.T) {
 		"256 KiB":   "#l" + linkOf(t, make([]byte, 8<<20))[len("#s"):],
 		"64 KiB":    lessonLink(strings.Repeat("x", 100<<10)),
 		"in line 2": lessonLink("## Title\n```go\n```"),
-		"version":   strings.Replace(whole, "=1.", "=99.", 1),
+		"version":   strings.Replace(whole, "=2.", "=99.", 1),
 		"damaged":   whole[:len(whole)/2],
 	} {
 		p.do(`location.hash = "` + fragment + `"`)
