@@ -66,6 +66,8 @@ export interface Fault {
   line: number;
   col: number;
   text: string;
+  /** True if the line is only valid together with the one above, as after wrapping. */
+  continuesLine?: boolean;
 }
 
 export interface Bounds {
@@ -240,6 +242,8 @@ export interface Exploration {
   line: number;
   text: string;
   bounds: [name: string, allows: string][];
+  /** Those of the bounds that concern the disks. */
+  diskBounds: [name: string, allows: string][];
   claims: { line: number; text: string }[];
   /** Like `generated` and `depth`, this describes the quick search. See `confirmation`. */
   states: number;
