@@ -83,7 +83,9 @@ func restartFollower(s *scriptRunner) {
 	for range 6 {
 		s.crash(m.process, foreverDuration)
 		s.writeValues(1, 2, smallValueBytes)
-		s.sleep(s.Between(0, heartbeat))
+		// The leader repeats its latest heartbeat, which must be newer than these writes. After a
+		// shorter outage, the node learns of them only from the next one.
+		s.sleep(s.Between(heartbeat, 2*heartbeat))
 		s.startMachines(m)
 		s.require(s.runUntil(scriptStepTimeout, func() bool {
 			session := s.runningProcess(1).network.peers[3].session
