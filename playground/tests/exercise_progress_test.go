@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -119,7 +120,10 @@ func TestLearnOffersTheExercisesOfTheGuideAndLeadsFromOneToTheNext(t *testing.T)
 	require.NotContains(t, p.text(".goals"), "expect")
 
 	next := element(".next-moves .next")
-	p.change(shortPhone, next, next, next, next)
+	p.change(shortPhone, next)
+	// The next button appears in the same place, and the page ignores the rest of a double tap.
+	time.Sleep(time.Second)
+	p.change(shortPhone, next, next, next)
 	require.Contains(t, p.text(".tally"), "Solved")
 	p.change(shortPhone, namedButton("Next exercise"))
 	p.awaitText("h1", "A vote is not a decision")
