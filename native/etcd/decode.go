@@ -39,6 +39,10 @@ func unmarshalRequest(op kv.Op, message []byte, l *Limits, r *kv.Request) (local
 // requestDecoder decodes the usual requests of the KV service without copying or allocating. It
 // declines everything else, valid or not, and leaves it to unmarshalRequest: unknown fields, nested
 // or long transactions, and comparisons of ranges. The field numbers are those of etcd's rpc.proto.
+//
+// With the generated code instead, three nodes need 6% more CPU time for Kubernetes's transactions,
+// 4% more for puts through /kv, and 1 to 2% more for puts through gRPC. Those are the differences in
+// the share of decoding and garbage collection, in the profiles of native/bench/node -profile.
 type requestDecoder struct {
 	txn           kv.Txn
 	needsFallback bool
