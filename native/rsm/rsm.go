@@ -193,7 +193,8 @@ func (g *Group) Snapshot(ctx context.Context) error {
 //
 // The states of the other nodes are discarded, and a rollback no longer brings back the earlier
 // results. All nodes must run code that can restore this node's snapshot, which travels through the
-// log. It may have up to 256 MiB, or the error is [ErrTooLarge].
+// log. It may have up to 256 MiB, or the error is [ErrTooLarge]. Another node that cannot restore
+// it serves no clients until it runs code that can.
 //
 // A machine in memory first restores its own snapshot. If that fails, nothing is accepted, the
 // error is [ErrInvalid], and this node serves no clients until it restarts. If it only loses a
