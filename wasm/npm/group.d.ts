@@ -24,7 +24,20 @@ declare const Base: abstract new () => unknown extends Brand ? object : Brand;
  * states differ, the replicas keep their logs only if one of them is known to be wrong.
  *
  * `static caches = ["index"]` lists the fields that `save` and `restore` need not bring back. If any
- * other field would be lost, the group keeps its log, and `status()` names the field.
+ * other field would be lost, the group keeps its log, and `status()` names the field. That check
+ * ignores functions, `ctx`, `env`, bindings, stubs, promises, the order of a Map or a Set, a small
+ * value that only the constructor sets, and a field that has "version" in its name and holds the
+ * version.
+ *
+ * A replica knows that its state is wrong in three cases:
+ *
+ * - Replaying the log changes a result that a caller has received. For a throw, only the fact that
+ *   it threw counts. The order of properties, a Map or a Set does not, and neither does a property
+ *   that no result in the log has had. Such a property does count in a member of a Set, in an object
+ *   with over 32 properties, and while the log's results have over 64 different ones.
+ * - The snapshot and the log give another state than the one that it had saved, apart from its form.
+ * - Both peers agree on another state. A peer that is wrong for one of the first two reasons does
+ *   not count, so a faulty deploy cannot silence the last sound replica.
  *
  * This type leaves the names `ctx`, `env` and `alarm` to the subclass. To inherit them, import the
  * class from "@synodlab/synod/replicated".
