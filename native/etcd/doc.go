@@ -67,6 +67,10 @@
 // revision first has the leader confirm that the node's state is current (see watchstart.go). A
 // running watch ends when its caller loses permission to read its keys (see watchaccess.go).
 //
+// A watch with a start revision needs no confirmation, so it starts at once even if the node is
+// behind or has no leader. After a compaction, a revision with over 16,000 events stays available
+// until none of its watchers has read it for a minute (see watchlarge.go).
+//
 // The messages match etcd's, including their order and texts. A test compares them with
 // testdata/watch.txt, which was recorded from a real etcd.
 //
@@ -130,7 +134,9 @@
 // A Frontend also completes the handshake with a client whose HTTP/2 settings allow concurrent
 // streams, as HAProxy's do. etcd's Go client is redirected if its proxy has other nodes. A call
 // that requires a leader fails at once if there is none, or after 3 s if it was already waiting.
-// One connection may use half of the memory for waiting calls.
+// The waiting calls may use a sixth of the node's memory, and one connection half of that. Further
+// calls fail with "too many requests". Lease renewals are not held, and fail after at most 7 s, so
+// that they can resume at another node.
 //
 // Both kinds of waiting end after two minutes, or earlier in these cases (see startup.go). Unless
 // the node has caught up, it logs the reason at the level info.

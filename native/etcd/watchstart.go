@@ -21,6 +21,10 @@ import (
 // Their watches begin where the node was when the request arrived, as in etcd. If that state may
 // have been too old, they begin after the barrier, but before any write that this node has received
 // in the meantime. An extra event is better than a missing one.
+//
+// A watch may therefore report writes from the last half second, if it follows another watch on its
+// stream, or if its client is not etcd's Go client. It can miss a write that such a client sends
+// through another node without waiting, but only if this node lags by more than half a second.
 
 const (
 	// maxOldEventAge is how long before a watch its first event may have been acknowledged.

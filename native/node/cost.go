@@ -48,6 +48,9 @@ func (c *Config) memoryLimit() int64 {
 
 // responseBytes returns the size of the largest response that this node can afford, as
 // kv.Store.ApplyShared defines it.
+//
+// The limit is half of the free memory. That is the node's limit, less the store and
+// baselineMemoryBytes, but it counts as at least a quarter of the node's limit.
 func (l *writeCostLimits) responseBytes(s *kv.Stats) int64 {
 	switch used := quotaUsedBytes(s); {
 	case l.readWork < 0:

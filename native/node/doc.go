@@ -62,6 +62,26 @@
 // proportion to the changes that writes create. It also compacts automatically if Config asks for
 // that.
 //
+// # Memory
+//
+// Besides its store, and the requests and responses that are waiting, a node needs memory for the
+// following:
+//
+//   - Garbage. `synod serve` allows 40% of the store, and at least 64 MiB. Above 640 MiB, it allows
+//     up to 256 MiB or 10% of the store, whichever is greater. After fast growth, the garbage can
+//     briefly reach 512 MiB. An idle node returns this memory within seconds.
+//   - Gaps where deleted values were, which only values of a similar size can fill. Once they
+//     exceed a quarter of the live heap and 32 MiB, the node moves its values together while it
+//     keeps serving, unless new values are filling the gaps. A snapshot, a backup or a long read
+//     delays that work. The history of a key with over 8,192 old versions stays in place.
+//   - Recent commands, which it keeps for its peers. After large writes, their buffers can take
+//     about 130 MiB, which [Node.Defragment] does not release.
+//   - The write that is being executed. With the default limits, it takes up to 64 MiB, besides the
+//     request, the data that it stores and its response.
+//   - The last 8,192 replies of each of 64 processes, including those that have ended, so that a
+//     retried write is executed only once. A reply takes 40 bytes, plus its size if that is at most
+//     512 bytes. The replies are in each snapshot too, and do not count toward the quota.
+//
 // # Diverging stores
 //
 // A node whose store differs from the majority's answers its clients with [ErrAstray], and the rest

@@ -20,6 +20,9 @@
 // name are refused, to prevent DNS rebinding. Only the monitoring endpoints, which expose no keys
 // or values, are served under any name.
 //
+// The health in /cluster.json uses only the reports that reach this node. It cannot tell a dead
+// peer from one that is cut off from all others, and lacks the details of a peer's problems.
+//
 // Anyone who can reach the listener can read everything on it, unless Options.Certificates requires
 // client certificates. The trace contains keys and values only if node.Config has TraceValues or
 // FeedValues, as under `synod serve --trace-values` and `synod play`.

@@ -56,6 +56,8 @@
 //     node last saw that peer. The certificate and the handshake are checked as usual. Without TLS,
 //     the node there must first show that it already belongs to this cluster (see guess.go).
 //
+// Nodes therefore reconnect within about a second after a cut ends, however long it lasted.
+//
 // On a local network, those retransmissions take about 2 s, whereas the pings need 6 to 11 s. A
 // node that has moved must be able to resolve at least one peer. If all its peers have just moved
 // too, it has to wait for DNS. Without TLS, so does a node with an empty directory.

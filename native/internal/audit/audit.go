@@ -21,6 +21,10 @@
 // is empty for a node's own actions, and is the proxy's if there is one. unconfirmed=true marks a
 // request that ended with an error, but may have taken effect.
 //
+// A node also logs up to ten failed logins a minute, followed by the number of further ones. It
+// omits a name that belongs to no user, because that is often a password. A node of package rsm
+// logs the changes of members and the backups that are requested at its port, in the same form.
+//
 // # Fields of the audit log
 //
 //   - v: The version of the format. Later releases may add fields and operations to it.

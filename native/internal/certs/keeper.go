@@ -24,6 +24,9 @@
 //
 // If peers have their own files, the certificate for clients may come from any CA, but moving it to
 // a CA of `synod cert` that the node does not trust needs a restart.
+//
+// At its start, a node has no previous file. It uses the intact part of a damaged certificate or CA
+// file, with a warning, but it does not start with a damaged revocation list.
 package certs
 
 import (

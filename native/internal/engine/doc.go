@@ -162,7 +162,10 @@
 // A leader proposes as much as the cluster has recently finished in a third of the election
 // timeout, and a follower forwards twice that. Short deadlines shorten this time, and a long round
 // trip extends it. In the turns, each command counts as its size plus 128 bytes, and a costly one
-// counts as more.
+// counts as more. A follower forwards at most 16 MiB at a time.
+//
+// Under load, batching adds up to about 2 ms to a request. A follower outside the quorum gets its
+// messages up to 5 ms later, so its watches and local reads lag by that much.
 //
 // # Reads
 //

@@ -9,4 +9,19 @@
 //
 // On Linux, the guard adopts orphans, so none can escape. On macOS, it looks for new descendants
 // periodically, and misses one that is orphaned in between. Windows has job objects for all this.
+//
+// # Limits
+//
+//   - If the caller and the guard, which is called lock-guard, are killed at once, the command's
+//     children can survive.
+//   - Neither of them can stop the processes of another user.
+//   - On macOS, SIGSTOP for the whole process group stops the guard too.
+//   - On Windows, all processes end without a warning, including daemons.
+//   - The command inherits that SIGHUP or SIGINT is ignored, as under nohup, but not that SIGQUIT
+//     or SIGPIPE is.
+//
+// # Processes that are left behind
+//
+// Once the command has ended, its remaining descendants get SIGTERM after 1 s, and SIGKILL 5 s
+// later. A daemon with its own session, as after setsid, keeps running.
 package job

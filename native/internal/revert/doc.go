@@ -18,6 +18,13 @@
 // Compacted history is replaced by a comparison of the states before and after the gap, with a
 // backup as the state before. A key whose case that comparison cannot decide is [Uncertain].
 //
+// A backup that contradicts the cluster's data is always refused. If the mistake itself is in the
+// gap, the plan only recreates missing keys. It skips a key that has another value than in the
+// backup, because it cannot tell who changed it. If a compaction removes history that a running
+// revert still needs, the keys that are still missing become uncertain.
+//
+// A transaction writes up to 128 keys, and a request that fails is retried for two minutes.
+//
 // Memory is proportional to the old values, plus the largest revision and the backup. Time is
 // proportional to the history of the prefix since the mistake. With a backup or a gap, the keys
 // under the prefix are also read. Only one request is in flight at a time.

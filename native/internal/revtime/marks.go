@@ -7,6 +7,14 @@
 //
 // The times are those of the nodes' wall clocks. If a clock jumps, or differs from the reader's,
 // nobody knows which reading is right, so the bounds cover both.
+//
+// The bounds are also wide in these cases:
+//
+//   - Old marks are thinned out. After a day, the margin is about 1% of a revision's age.
+//   - Each second of the election timeout adds a second to the margin.
+//   - A machine that was suspended looks as if its clock had jumped.
+//   - A node saves its marks every five seconds. If all nodes crash, the revisions since then may
+//     have a margin as long as the outage.
 package revtime
 
 import (

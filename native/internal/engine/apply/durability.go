@@ -12,7 +12,7 @@ import (
 // once, and after a restart a node may have to learn from its peers again that they were chosen.
 // That is not acceptable for a command for which Codec.MustHold is true, such as a change of the
 // access rules, because a restarted node serves local reads from its own state even if no peer is
-// up.
+// up. On a full disk, such a command and all later ones therefore wait until there is space.
 //
 // Entries that follow a delayed entry are delayed too. The event loop keeps voting and sending
 // heartbeats in the meantime.

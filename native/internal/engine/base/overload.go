@@ -15,7 +15,8 @@ const (
 	// overloadPeriod is how long an overload is reported after the last refusal, and the shortest
 	// time between two warnings in the log.
 	overloadPeriod = 10 * paxos.Time(time.Second)
-	// maxRefusedClients bounds the memory for finding the heaviest client.
+	// maxRefusedClients bounds the memory for finding the heaviest client, which is the one whose
+	// refused requests were the largest in total.
 	maxRefusedClients = 64
 )
 

@@ -13,6 +13,11 @@ import (
 
 // This file notices that the data directory has vanished, or has received another disk's files. The
 // node then writes nothing until the directory is its own again.
+//
+// The exception is the only voter of a cluster, if it has no connected peers. It recreates a
+// deleted directory from memory, and keeps serving. It waits for a moved directory to return, and
+// recreates that only when it stops. It never does so if another directory with data has taken the
+// name.
 
 // A directoryLoss is a reason why the data directory is no longer this node's.
 type directoryLoss struct {

@@ -210,7 +210,8 @@ func (ss *Snapshots) catchUpLogLimit(snapshotBytes int64) int64 {
 }
 
 // limitLogForReplicas stops keeping files for the replicas once the log is large. They then start
-// over with a newer snapshot.
+// over with a newer snapshot. By default, that happens at 768 MiB or three times the size of a
+// snapshot, whichever is more.
 func (ss *Snapshots) limitLogForReplicas(logBytes, snapshotBytes int64) {
 	// Stay below the general limit, at which a voter would lose the files that it is fetching too.
 	if logBytes <= ss.catchUpLogLimit(snapshotBytes)/4*3 {

@@ -17,11 +17,25 @@
 //
 // A node that cannot write its log stops voting, but keeps running (unwritable.go), and finds out
 // when a restart is safe (restart.go). Files of other clusters are set aside (foreign.go).
+// `synod disk verify` reports them as damage, and the recovery from a survivor ignores them.
 //
 // A running node rereads its files in the background (scrub.go). The first full pass begins ten
-// seconds after the start, and another follows each repair.
+// seconds after the start, and another follows each repair. A pass reads up to 4 MiB a second, and
+// the node rests for six hours between two, or for one hour if it has the only copy of the data. It
+// checks the headers of all files every minute, and begins to check a new snapshot within ten
+// seconds. It notices within a second that its directory has vanished, or within two if it is idle.
 //
 // # Free space
+//
+// A disk is nearly full once it lacks space for two snapshots and about 3.4 log segments
+// (budget.go). The segments take 220 MiB by default, and as little as 28 MiB on a small disk. The
+// blocks that ext4 reserves for root do not count. If a node runs as root and already uses them, it
+// starts anyway, and uses them only for its log and snapshots, so that clients can delete data.
+// Root in a rootless container cannot use them. A node that starts on a full disk waits for space.
+//
+// A single request can exceed the limit by the data that it stores. If a new leader refuses writes
+// for lack of space, those that were in flight may end with an unknown outcome. A snapshot that
+// cannot be written does not cost the node its vote.
 //
 // When the disk is nearly full, the leader lets fewer writes run at once, so that a burst leaves
 // the space for deleting. While a node sends a snapshot to a lagging peer, it keeps the log after
@@ -50,6 +64,10 @@
 // none of its ports, and accepts only the directory that it had before. No start relies on a failed
 // sync: the node drops the log from the page cache on Linux, and writes the last batch of records
 // again.
+//
+// A restart takes about a second, plus the time to read the data twice. If the node is stopped
+// instead, it tries to write a snapshot. `synod serve` then exits with 1, unless the node has
+// recreated its directory.
 package storage
 
 import (

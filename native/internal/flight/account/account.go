@@ -53,11 +53,15 @@
 //   - A health condition is listed once, with its duration and the number of its repetitions. One
 //     that ends within a second is left out, unless a process has it ten times. So is no_leader
 //     while the whole cluster is known to have no leader.
-//   - A few isolated slow commands are left out (slow.go).
+//   - A few isolated slow commands are left out (slow.go). Only the leader's recording shows a slow
+//     command, and a single node does not record how long its disk takes.
 //   - If an account would exceed 30 lines, it folds repetitions, and sums up the least important
 //     events in one line. It keeps the longest outage and the critical conditions.
 //
 // # Bands
+//
+// Dense bands are merged with a count. The timeline holds the names of conditions, but none of
+// their details.
 //
 // A terminal draws each kind of band with its own character:
 //

@@ -19,6 +19,11 @@ import (
 )
 
 // This file implements `synod ctl lock`. etcdctl's version ignores the lock while its command runs.
+//
+// The lease is renewed after a tenth of its TTL. The command gets SIGTERM when an eighth of the TTL
+// is left, but no earlier than 10 s before the end, and SIGKILL just before the end. Package job
+// keeps those times even while this process is suspended, as by Ctrl-Z. A revoked lease or a
+// deleted key goes unnoticed until this process continues.
 
 // lockTTL is the default of `lock --ttl`, in seconds. The client's pings need up to 16 s to give up
 // on a frozen node.
