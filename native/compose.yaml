@@ -2,7 +2,7 @@
 # commands that write their folders.
 
 x-node: &node
-  image: synod:0.13.0
+  image: synod:0.14.0
   pull_policy: never # the image comes from `docker load`
   # This must be the owner of the folders, because nobody else can read their keys.
   user: "${NODE_USER:-65532:65532}"

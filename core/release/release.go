@@ -6,4 +6,4 @@
 package release
 
 // Version is the number of this release. The tag of a release is "v" followed by this number.
-const Version = "0.13.0"
+const Version = "0.14.0"

@@ -34,7 +34,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: ghcr.io/synodlab/synod:0.13.0
+              image: ghcr.io/synodlab/synod:0.14.0
               args: [backup]
               env:
                 - {name: SYNOD_DIR, value: /backups}

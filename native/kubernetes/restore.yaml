@@ -28,7 +28,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: restore
-          image: ghcr.io/synodlab/synod:0.13.0
+          image: ghcr.io/synodlab/synod:0.14.0
           args:
             - restore
             - /backups/BACKUP_FILE

@@ -59,7 +59,7 @@ spec:
                 labelSelector: {matchLabels: {app: synod}}
       containers:
         - name: synod
-          image: ghcr.io/synodlab/synod:0.13.0
+          image: ghcr.io/synodlab/synod:0.14.0
           args: [serve]
           envFrom: # see new-cluster.yaml
             - configMapRef: {name: synod-settings, optional: true}

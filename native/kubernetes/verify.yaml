@@ -19,7 +19,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: verify
-          image: ghcr.io/synodlab/synod:0.13.0
+          image: ghcr.io/synodlab/synod:0.14.0
           args: [disk, verify, /backups/BACKUP_FILE]
           securityContext:
             allowPrivilegeEscalation: false
