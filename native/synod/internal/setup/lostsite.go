@@ -2,6 +2,7 @@ package setup
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"sync"
@@ -16,12 +17,36 @@ import (
 
 // This file checks, before a replica takes over, that the other nodes are gone.
 
-// An askFunc sends a request to the node at an endpoint, and returns its error.
+// An askFunc sends a request to the node at an endpoint, and returns its error. It returns nil if
+// there is other proof that the node is running.
 type askFunc func(ctx context.Context, connection *remote.Flags, endpoint string) error
 
 func askNode(ctx context.Context, connection *remote.Flags, endpoint string) error {
 	_, err := connection.QueryNode(ctx, endpoint, remote.RequestTimeout)
+	// The folder may be an old copy, and a node that refuses its certificate is not lost.
+	if status.Code(err) == codes.Unavailable && showsCertificate(ctx, connection, endpoint) {
+		return nil
+	}
 	return err
+}
+
+// showsCertificate reports whether the server at an endpoint has a certificate of the cluster. In
+// TLS 1.3, the client's handshake succeeds before the server checks the client's certificate.
+func showsCertificate(ctx context.Context, connection *remote.Flags, endpoint string) bool {
+	address, config, err := connection.AddressAndTLSConfig(endpoint)
+	if err != nil || config == nil {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, remote.DialTimeout)
+	defer cancel()
+	dialer := tls.Dialer{Config: config}
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	_ = conn.Close() // nothing was written
+	return true
 }
 
 // isAnswer reports whether the result of a request came from a node, even if that is a refusal.

@@ -2,14 +2,20 @@ package setup
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
@@ -86,6 +92,34 @@ func TestReplicaDoesNotTakeOverWhileAnotherNodeAnswers(t *testing.T) {
 
 	require.NoError(t, os.Remove("admin/root.key"))
 	require.ErrorContains(t, runInit("--take-over 4"), "cannot be asked")
+}
+
+func TestNodeThatRefusesTheFoldersCertificateIsNotLost(t *testing.T) {
+	enterNewCluster(t)
+	require.NoError(t, runInit("--dir own 127.0.0.1"))
+	require.NoError(t, runInit("--dir foreign 127.0.0.1"))
+	connection := &remote.Flags{CertFiles: certs.Files{
+		CA:   "own/admin/ca.crt",
+		Cert: "own/admin/root.crt",
+		Key:  "own/admin/root.key",
+	}}
+
+	for dir, isNode := range map[string]bool{"own": true, "foreign": false} {
+		cert, err := tls.LoadX509KeyPair(dir+"/node-1/node-1.crt", dir+"/node-1/node-1.key")
+		require.NoError(t, err)
+		server := grpc.NewServer(grpc.Creds(credentials.NewTLS(&tls.Config{
+			Certificates: []tls.Certificate{cert},
+			ClientAuth:   tls.RequireAndVerifyClientCert,
+			ClientCAs:    x509.NewCertPool(),
+		})))
+		t.Cleanup(server.Stop)
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		go func() { _ = server.Serve(listener) }()
+
+		result := askNode(t.Context(), connection, listener.Addr().String())
+		require.Equal(t, isNode, isAnswer(result), "%s: %v", dir, result)
+	}
 }
 
 func TestRestoreMakesNoReplicaAVoter(t *testing.T) {
