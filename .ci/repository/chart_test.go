@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // throughputRow matches the load, the clients and the ratio of the rates. It skips the row for
@@ -18,6 +20,7 @@ var throughputRow = regexp.MustCompile(
 	`(?m)^\| ([A-Z][^|/]*) \| ([\d,]+) \| [\d,]+ \(([\d.]+)\) \|`)
 
 func TestChartShowsTheFiguresOfTheBenchmarks(t *testing.T) {
+	testenv.Generator(t)
 	const chart = repoRoot + "/native/docs/benchmarks.svg"
 	page, err := os.ReadFile(repoRoot + "/native/docs/benchmarks.md")
 	require.NoError(t, err)

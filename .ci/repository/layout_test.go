@@ -370,17 +370,16 @@ func TestEnginePackagesImportOnlyLowerLayers(t *testing.T) {
 	}
 }
 
-// A test may skip itself in short mode or under the race detector, because another part of the
-// suite runs it. Otherwise it must call package testenv, so that CI never skips it silently.
+// A test may pass on the skip of a child process. Otherwise it must call package testenv, so that
+// some target runs it, and CI never skips it silently.
 func TestNoTestSkipsSilently(t *testing.T) {
 	skip := regexp.MustCompile(`\b(t|b|f|tb)\.Skip(f|Now)?\(`)
-	mode := regexp.MustCompile(`Short\(\)|\brace(d|Enabled)?\b|--- SKIP`)
 	for _, name := range sourceFiles(t, ".go") {
 		all := readLines(t, name)
 		for i, line := range all {
 			if strings.HasSuffix(name, "_test.go") && skip.MatchString(line) &&
-				!mode.MatchString(all[i-2]+all[i-1]) {
-				t.Errorf("%s:%d: call testenv.Missing or testenv.Soak instead of Skip", name, i+1)
+				!strings.Contains(all[i-2]+all[i-1], "--- SKIP") {
+				t.Errorf("%s:%d: call testenv.Missing or declare a class instead of Skip", name, i+1)
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func TestEveryTestPatternSelectsATest(t *testing.T) {
 		}
 	}
 	checked := 0
-	for _, name := range append(sourceFiles(t, ".md"), "Makefile", ".ci/mutants/table.txt") {
+	for _, name := range append(sourceFiles(t, ".md"), ".ci/mutants/table.txt") {
 		for i, line := range readLines(t, name) {
 			// Rewrite a mutant's line as the command that it stands for.
 			line = mutantTestsPattern.ReplaceAllString(line, "go test -run $2 ./$1")

@@ -92,6 +92,9 @@ func TestMakeQuotesAPathWithAnApostrophe(t *testing.T) {
 	require.NoError(t, err)
 	dir = filepath.Join(dir, "Ann's clone")
 	require.NoError(t, os.Mkdir(dir, 0o777))
+	ci, err := filepath.Abs("..")
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(ci, filepath.Join(dir, ".ci"))) // for the included files
 	makefile = append(makefile, "\nwords:\n\t@printf '%s\\n' $(tool) $(built)\n"...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "Makefile"), makefile, 0o666))
 
@@ -102,4 +105,24 @@ func TestMakeQuotesAPathWithAnApostrophe(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "\n-modfile="+dir+"/.ci/tools.mod\n")
 	require.Contains(t, string(out), "\nSYNOD_COMMAND="+dir+"/bin/synod\n")
+}
+
+func TestSoakGoesOnAfterAFailureAndNamesIt(t *testing.T) {
+	path := fakePath(t, map[string]string{"go": `[ "$2" != ./.ci/mutants ]`, "git": ""})
+	soak := func(parts string) string {
+		c := exec.Command(Program(t, "make"), "soak", "PART="+parts)
+		c.Dir = "../.."
+		c.Env = []string{path}
+		out, err := c.CombinedOutput()
+		require.Error(t, err, "%s", out)
+		return string(out)
+	}
+
+	out := soak("mutants delays mutants-sim")
+	require.Contains(t, out, "go run ./.ci/delays")
+	require.Contains(t, out, "failed: mutants mutants-sim\n")
+
+	out = soak("delays no-such-part")
+	require.NotContains(t, out, "go run")
+	require.Contains(t, out, "Choose from: mutants ")
 }

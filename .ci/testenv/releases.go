@@ -55,8 +55,8 @@ func EachRelease(t *testing.T, since string, test func(t *testing.T, commit stri
 }
 
 // Pinning returns the commit that `make pin` is pinning, and skips the test at any other time. The
-// tests that call it are named TestPin..., and write test data. `make pin` copies their files into
-// a checkout of the release and runs them there, so the data comes from the released code.
+// tests that call it write test data. `make pin` copies their files into a checkout of the release
+// and runs them there, so the data comes from the released code.
 func Pinning(t testing.TB) (commit string) {
 	t.Helper()
 	commit = os.Getenv("SYNOD_PIN")

@@ -1,9 +1,9 @@
-// Package testenv handles tests that cannot run on this machine, for example because a program is
-// not installed.
+// Package testenv decides where a test runs. A test declares its class with a call such as [Slow].
+// It calls [Missing] if it cannot run on this machine, for example for lack of a program.
 //
-// If the environment variable CI is set, such a test fails, so a passing build means that every
-// test ran. Otherwise the test is skipped and is listed in the file named by SKIPPED_TESTS. `make
-// test` prints that file at the end.
+// If the environment variable CI is set, Missing fails the test, so a passing build means that
+// every test ran. Otherwise the test is skipped and is listed in the file named by SKIPPED_TESTS.
+// `make test` prints that file at the end.
 //
 // The package also lists the earlier releases, reads and writes the test data that pins them, and
 // can turn off Go's cache of test results. Tests and benchmarks share its Fetch and Median, and
@@ -14,7 +14,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -35,27 +34,6 @@ func Missing(t testing.TB, format string, args ...any) {
 	t.Skip(reason)
 }
 
-// Slow skips a test in short mode, and so moves it from `make test` to `make test-full`. It is for
-// tests that need more than about a second of CPU time.
-func Slow(t testing.TB) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("this test runs in `make test-full`")
-	}
-}
-
-// ShortByDefault selects short mode for a plain `go test`, whose limit of ten minutes the slow
-// tests of a large package could exceed. They still run with -run, -bench or SYNOD_SOAK, or with
-// another -timeout, as the Makefile gives. Call it in TestMain.
-func ShortByDefault() {
-	flag.Parse()
-	value := func(name string) flag.Value { return flag.Lookup("test." + name).Value }
-	isSelected := value("run").String() != "" || value("bench").String() != ""
-	if !isSelected && os.Getenv("SYNOD_SOAK") == "" && value("timeout").String() == "10m0s" {
-		_ = value("short").Set("true") // a boolean flag accepts this
-	}
-}
-
 // NodeModules returns an error unless Node is installed, and the npm packages of a folder. The
 // folder is relative to root, which is the path of the repository.
 func NodeModules(root, folder string) error {
@@ -66,15 +44,6 @@ func NodeModules(root, folder string) error {
 		return fmt.Errorf("the npm packages are not installed; run .ci/setup npm %s", folder)
 	}
 	return nil
-}
-
-// Soak skips a test unless SYNOD_SOAK is set, as it is in `make soak`. It is for tests that are
-// too slow to run for every change, and rarely break.
-func Soak(t testing.TB) {
-	t.Helper()
-	if os.Getenv("SYNOD_SOAK") == "" {
-		t.Skip("this test runs in `make soak`")
-	}
 }
 
 // Skipped records that some tests cannot run. It is intended for TestMain, which must fail if

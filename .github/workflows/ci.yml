@@ -22,7 +22,9 @@ jobs:
       fail-fast: false
       matrix:
         # These are `make test` and the parts of `make test-full`.
-        target: [test, check, unit, simulation, race, command-tests, wasm-hosts, page-tests]
+        target:
+          [test, check, core-tests, repository-tests, simulation, race, command-tests, wasm-hosts,
+           page-tests]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // logModel holds the expected contents of a log: the appended records, and how many were
@@ -142,6 +144,7 @@ func (m *logModel) verify(t *testing.T, fs *crashFS, l *Log) bool {
 // at once must not leave a gap in the log (B-10). The disk is also full at times, which may only
 // delay records.
 func TestSyncedRecordsSurvivePowerFailureAtEveryStep(t *testing.T) {
+	testenv.NoRace(t)
 	for _, direct := range []bool{true, false} {
 		for name, tear := range tornWritePatterns {
 			t.Run(fmt.Sprintf("direct=%v/%s", direct, name), func(t *testing.T) {
@@ -212,6 +215,7 @@ func crashDuringLastBatch(t *testing.T, m *logModel,
 }
 
 func TestLastWriteTornAtAnyByteIsTruncated(t *testing.T) {
+	testenv.NoRace(t)
 	var m logModel
 	before, w := crashDuringLastBatch(t, &m, 100, 700, 20, 1)
 	for n := range len(bytes.TrimRight(w.data, "\x00")) + 1 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/datafile"
 )
 
@@ -264,6 +265,7 @@ func (k logKind) requireRecordsOrDamage(t *testing.T, fs FS) (map[uint64]string,
 }
 
 func TestAnyChangedByteIsDetectedOrHarmless(t *testing.T) {
+	testenv.NoRace(t)
 	forEachLogKind(t, func(t *testing.T, kind logKind) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		origin := kind.nineRecordLog(t)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // readCountingFile counts the bytes that are read from it.
@@ -21,6 +23,7 @@ func (f *readCountingFile) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
+	testenv.NoRace(t)
 	const size, tail = 8 * blockReaderBufferBytes, 100
 	le := binary.LittleEndian
 	// Place the intact record before, across and after the end of the first read.

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // snapshotBody returns the contents of the snapshot with the given number, which span more than one
@@ -90,6 +92,7 @@ func cycleSnapshots(t *testing.T, fs *crashFS, seed, from, committed uint64, m *
 }
 
 func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
+	testenv.NoRace(t)
 	for name, tear := range tornWritePatterns {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

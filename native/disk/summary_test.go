@@ -242,6 +242,7 @@ func TestZeroedUnreadableOrOverwrittenBlockLosesOnlyItsRecords(t *testing.T) {
 
 func TestPowerFailureIsNeverReportedAsCorruption(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	tear := func(rng *rand.Rand, old, new []byte) {
 		copy(old, new[:rng.IntN(min(len(new), 200)+1)])

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math/rand"
 	"runtime"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/internal/rpc"
@@ -100,15 +99,10 @@ func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	require.Greater(t, len(response), 1000*8000)
 	limit := 1.2
-	if raceEnabled() { // with the race detector, growing a slice allocates an extra copy
+	if testenv.RaceEnabled() { // with the race detector, growing a slice allocates an extra copy
 		limit = 2.2
 	}
 	require.Less(t, float64(after.TotalAlloc-before.TotalAlloc), limit*float64(len(response)))
-}
-
-func raceEnabled() bool {
-	info, _ := debug.ReadBuildInfo()
-	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 func TestConcurrentLargeRangesReturnEveryKey(t *testing.T) {

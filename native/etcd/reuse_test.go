@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/pbwire"
 	"github.com/synodlab/synod/native/pipeline"
@@ -45,9 +46,7 @@ func (c *allocFreeCall) Flush()                    { c.done <- c.err }
 
 // The counts cover a whole node, with one request in each batch.
 func TestFastPathAllocatesLittle(t *testing.T) {
-	if raceEnabled() {
-		return // pools then drop their contents; `make race` repeats this test without the detector
-	}
+	testenv.NoRace(t) // Under the detector, pools drop their contents.
 	f, client, _ := servePipeline(t, newReplica(t, nil))
 	key := []byte("a")
 	put := &pb.PutRequest{Key: key, Value: make([]byte, 2<<10)}

@@ -128,9 +128,7 @@ func findFailingPlan(t *testing.T, protocol string) (*Plan, *Failure) {
 
 func TestBrokenServerIsDetectedAndItsRunIsShrunk(t *testing.T) {
 	testenv.Slow(t)
-	if raceEnabled {
-		t.Skip("hundreds of runs, one at a time")
-	}
+	testenv.NoRace(t)
 	for name, wrap := range map[string]func(productionServer) sim.Process{
 		"forgetful": func(s productionServer) sim.Process { return diskLosingServer{s} },
 		"hasty": func(s productionServer) sim.Process {

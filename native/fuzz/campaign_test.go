@@ -14,7 +14,7 @@ import (
 func TestCampaignResultIsIndependentOfWorkerCount(t *testing.T) {
 	testenv.Slow(t)
 	count := uint64(24)
-	if raceEnabled {
+	if testenv.RaceEnabled() {
 		count = 6
 	}
 	one := NewCampaign(Config{First: 1, Count: count, Workers: 1}).Run(t.Context())
@@ -37,7 +37,7 @@ func TestFuzzerReportsTheLowestFailingSeed(t *testing.T) {
 	require.Len(t, one.Found, 1)
 	c.Workers = 3
 	require.Equal(t, one.Found, NewCampaign(c).Run(t.Context()).Found)
-	if !raceEnabled {
+	if !testenv.RaceEnabled() {
 		c.KeepGoing = true
 		all := NewCampaign(c).Run(t.Context())
 		require.EqualValues(t, 40, all.Runs)

@@ -75,9 +75,7 @@ func isCommandDelimiter(c rune) bool { return strings.ContainsRune("(,)", c) }
 // histories.
 func TestLinearizabilityCheckMatchesPorcupine(t *testing.T) {
 	testenv.Slow(t)
-	if raceEnabled {
-		t.Skip("a search is slow enough")
-	}
+	testenv.NoRace(t)
 	checked := 0
 	for seed := uint64(1); checked < 20 && seed < 400; seed++ {
 		p := Draw(seed, Shape{})

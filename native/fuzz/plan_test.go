@@ -19,7 +19,7 @@ func TestSameSeedGeneratesTheSamePlan(t *testing.T) {
 
 func TestEveryGeneratedPlanIsAValidScenario(t *testing.T) {
 	known, seeds := scenario.Known(), uint64(300)
-	if raceEnabled {
+	if testenv.RaceEnabled() {
 		seeds = 30
 	}
 	for seed := range seeds {

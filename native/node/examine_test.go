@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
@@ -48,6 +49,7 @@ func examineReadOnly(t *testing.T, dir string, verify bool) *Directory {
 // TestOfflineCheckReadsDataDirectoriesOfAnOlderRelease compares Examine's results with the values
 // that release 0.1 reported when it was started on the same directories.
 func TestOfflineCheckReadsDataDirectoriesOfAnOlderRelease(t *testing.T) {
+	testenv.NoRace(t)
 	t.Parallel()
 	c := newVersion01Cluster(t)
 	for id, want := range map[paxos.NodeID]storeDigest{
@@ -91,6 +93,7 @@ func flipByte(t *testing.T, name string, at int64, by byte) (back func()) {
 }
 
 func TestAnyChangedByteOfADirectoryIsReportedOrHarmless(t *testing.T) {
+	testenv.NoRace(t)
 	t.Parallel()
 	c := newCluster(t, 1, frequentSnapshots)
 	c.startAll()

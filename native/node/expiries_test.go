@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 )
@@ -18,6 +19,7 @@ func expireAll(store *kv.Store, due []kv.Lease) {
 }
 
 func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(2, 2))
 	store, all, now := kv.New(kv.Limits{}), new(leaseClock), paxos.Time(0)
@@ -49,6 +51,7 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 }
 
 func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	store := storeWithLeases(append(slices.Repeat([]int64{3600}, 5000), 10)...)
 	examined, x := 0, new(leaseExpiryQueue)
@@ -61,6 +64,7 @@ func TestExpiringOneLeaseDoesNotScanAllLeases(t *testing.T) {
 }
 
 func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	store, x := storeWithLeases(3600), new(leaseExpiryQueue)
 	for range 100 {
@@ -73,6 +77,7 @@ func TestLeaseRenewalsDoNotGrowTheExpiryQueue(t *testing.T) {
 }
 
 func TestLeaseExpiryMarginGrowsWithTheElectionTimeout(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	store, all := storeWithLeases(60), &leaseClock{electionTimeout: 10 * time.Second}
 	all.recordRenewals(0, store)

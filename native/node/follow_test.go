@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 )
 
@@ -37,6 +38,7 @@ func (l *eventLog) addFromStore(store *kv.Store) {
 
 // Each backlog builds up while the subscriber is busy.
 func TestBusySubscriberGetsAllWatchEventsOfAnyBacklog(t *testing.T) {
+	testenv.Smoke(t)
 	withQuietNode(t, func(t *testing.T, n *quietNode) {
 		want, got := &eventLog{t: t, next: 1}, &eventLog{t: t, next: 1}
 		execute := func(command []byte) {

@@ -6,10 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 )
 
 func TestLeaseIDsDoNotRepeatInNewRestartedOrRestoredClusters(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	seen := map[int64]bool{}
@@ -32,6 +34,7 @@ func TestLeaseIDsDoNotRepeatInNewRestartedOrRestoredClusters(t *testing.T) {
 }
 
 func TestLeaseIDCollisionIsRetriedOnlyForGeneratedIDs(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.start(1)

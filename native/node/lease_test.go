@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -33,6 +34,7 @@ func renew(ids ...int64) []byte {
 // TestLeaseMayExpireLateButNeverEarly renews leases at random times for hours, and compares each
 // expiry time with one computed from a full list of the renewals.
 func TestLeaseMayExpireLateButNeverEarly(t *testing.T) { // B-36, B-43
+	testenv.Smoke(t)
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(1, 1))
 	store, all := kv.New(kv.Limits{}), new(leaseClock)
@@ -93,6 +95,7 @@ func expirySeconds(all *leaseClock, store *kv.Store, id int64) paxos.Time {
 }
 
 func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
+	testenv.Smoke(t)
 	store, all := storeWithLeases(2, 81, 100, kv.MaxLeaseTTL), new(leaseClock)
 	all.recordRenewals(0, store)
 	all.extendForOutage(90*second, 10*second)
@@ -109,6 +112,7 @@ func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
 }
 
 func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
+	testenv.Smoke(t)
 	k := &leaseExpirer{}
 	require.Zero(t, k.clientDowntimeSinceLastTick(&base.View{Now: second / 2}))
 	require.Equal(t, 5*second,
@@ -120,6 +124,7 @@ func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
 }
 
 func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
+	testenv.Smoke(t)
 	store, peer, restarted := storeWithLeases(300, 300), new(leaseClock), new(leaseClock)
 	peer.recordRenewals(1000*second, store)
 	store.Apply(renew(2), nil)
@@ -137,6 +142,7 @@ func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
 }
 
 func FuzzReceivedRenewalAgesKeepRenewalsInOrder(f *testing.F) {
+	testenv.Smoke(f)
 	f.Add([]byte{1, 200, 1, 1, 5})
 	f.Fuzz(func(t *testing.T, note []byte) {
 		store, all := storeWithLeases(10, 10, 10), new(leaseClock)
@@ -262,6 +268,7 @@ func keepAlive(ctx context.Context, n *Node, id int64) error {
 }
 
 func TestRenewalOfMoreLeasesThanFitACommandRenewsThemAll(t *testing.T) {
+	testenv.Smoke(t)
 	withQuietNode(t, func(t *testing.T, n *quietNode) {
 		ids := make([]int64, 2*kv.MaxLeaseBatch+1)
 		for i := range ids {

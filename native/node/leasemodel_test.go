@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -99,6 +100,7 @@ func (m *leaseModel) disturb() {
 }
 
 func TestLeaseClocksNeverRunAheadInAnyOrderOfSteps(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	m := &leaseModel{
 		Rand:      rand.New(rand.NewPCG(3, 3)),

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/audit"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -68,6 +69,7 @@ func isOperation(op kv.Op) bool {
 }
 
 func TestEveryOperationIsKnownToTheQuotaTheAuditLogAndTraces(t *testing.T) {
+	testenv.Smoke(t)
 	require.True(t, isOperation(kv.OpPart))
 	for op := kv.OpRange; isOperation(op); op++ {
 		r, found := operationExamples[op]

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
@@ -160,6 +161,7 @@ func TestSmallPutReadsBackAFewBlocks(t *testing.T) {
 }
 
 func TestLoneRenewalDoesNotWait(t *testing.T) {
+	testenv.Smoke(t)
 	withQuietNode(t, func(t *testing.T, n *quietNode) {
 		do(t, n.Node, grant(1, 60))
 		began := time.Now()
@@ -172,6 +174,7 @@ func TestLoneRenewalDoesNotWait(t *testing.T) {
 }
 
 func TestConcurrentRenewalsShareACommand(t *testing.T) {
+	testenv.Smoke(t)
 	withQuietNode(t, func(t *testing.T, n *quietNode) {
 		do(t, n.Node, grant(1, 60))
 		time.Sleep(time.Second)

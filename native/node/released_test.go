@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/frame"
@@ -74,6 +75,7 @@ func digestOf(t *testing.T, n *Node) storeDigest {
 // TestContentsOfAnOlderDataDirectoryAreReadCompletely compares the state with the values that
 // release 0.1 reported when it was started on the same directories.
 func TestContentsOfAnOlderDataDirectoryAreReadCompletely(t *testing.T) {
+	testenv.NoRace(t)
 	t.Parallel()
 	c := newVersion01Cluster(t)
 	both := paxos.Slot(1485) // the first slot in which node 4 votes

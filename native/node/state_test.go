@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
@@ -33,6 +34,7 @@ func TestNodeStateReturnsAStoreCopyAndAChangeChannel(t *testing.T) {
 }
 
 func TestCompactionKeepsUndeliveredWatchEvents(t *testing.T) {
+	testenv.Smoke(t)
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[1]
@@ -69,6 +71,7 @@ func TestCompactionKeepsUndeliveredWatchEvents(t *testing.T) {
 }
 
 func TestSnapshotInstallKeepsUndeliveredWatchEvents(t *testing.T) {
+	testenv.Smoke(t)
 	m, _ := newStore()
 	late := &storeSubscriber{revision: m.store.Stats().Revision}
 	current := &storeSubscriber{}

@@ -64,6 +64,7 @@ func TestEveryAlertHasACaseAndIsInTheManual(t *testing.T) {
 
 func TestAlertsFireOnRealNodes(t *testing.T) {
 	testenv.Soak(t)
+	testenv.NoRace(t)
 	for name, cause := range alertCases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -77,6 +78,7 @@ func TestAlertsFireOnRealNodes(t *testing.T) {
 
 func TestAlertsAreSilentUnderLoadAndInARollingRestart(t *testing.T) {
 	testenv.Soak(t)
+	testenv.NoRace(t)
 	s := newScraper(t)
 	s.interval = 5 * time.Second
 	c := startScraped(s, newAlertCluster(t))

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,8 +30,7 @@ import (
 // commandWithoutRaceDetector returns the command under test. The race detector would take several
 // times as much memory.
 func commandWithoutRaceDetector(t *testing.T) string {
-	info, _ := debug.ReadBuildInfo()
-	if !slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if !testenv.RaceEnabled() {
 		return os.Args[0]
 	}
 	return tools.build(t, "synod", func(ctx context.Context, program string) {

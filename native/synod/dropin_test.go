@@ -154,6 +154,7 @@ func TestRevokingANodesCertificateEndsItsConnections(t *testing.T) {
 
 func TestRaisedSizeLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	t.Parallel()
 	c := newProcessCluster(t)
 	c.startAll()
@@ -296,6 +297,7 @@ func TestReportedRaftTermNeverDecreases(t *testing.T) {
 
 func TestOneMillionLeasesSurviveARestart(t *testing.T) {
 	testenv.Soak(t)
+	testenv.NoRace(t)
 	c := newProcessCluster(t)
 	c.startAll()
 	client := c.client(c.leader())

@@ -22,6 +22,7 @@ var sampledCases = map[string]bool{
 
 func TestLightClientsAreServedBesideAHeavyClient(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	for _, heavy := range heavyClients {
 		for _, place := range places {
 			for _, passwords := range []string{"without passwords", "with passwords"} {
@@ -61,6 +62,7 @@ func runBeside(t *testing.T, c *loadedCluster, heavy heavyClient, node int) {
 
 func TestBurstOfSmallPutsSucceedsOnAnIdleCluster(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	for _, place := range places {
 		t.Run(place, func(t *testing.T) {
 			if place == atLeader { // a follower also uses the leader's queue

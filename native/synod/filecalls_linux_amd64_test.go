@@ -115,6 +115,7 @@ func backupEndpoints(t *testing.T) (store, group string) {
 
 func TestBackupKeepsOlderOnesWhicheverCallFails(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	store, group := backupEndpoints(t)
 	for _, endpoint := range []string{store, group} {
 		toFile := "backup saved --endpoint " + endpoint
@@ -194,6 +195,7 @@ func verifiedState(t *testing.T, dir string) string {
 
 func TestRestoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	for i, from := range backupDirs(t) {
 		whole := t.TempDir()
 		runInProcess(t, "restore", filepath.Join(from, "saved"), "--data-dir", whole)
@@ -219,6 +221,7 @@ func TestRestoreIsWholeOrRepeatableWhicheverCallFails(t *testing.T) {
 
 func TestVerifyCondemnsNoGoodBackupWhicheverCallFails(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	for _, from := range backupDirs(t) {
 		failEachSystemCall(t, from, "", "disk verify saved", func(t *testing.T, r failedRun) {
 			require.NotContains(t, r.out, "not a usable backup")
@@ -261,6 +264,7 @@ func storeSurvivor(t *testing.T) string {
 }
 
 func TestSurvivorLosesDataOnlyToLastingErrorsWhicheverCallFails(t *testing.T) {
+	testenv.NoRace(t)
 	t.Parallel()
 	from := storeSurvivor(t)
 	// The preview does all the reading, and the writing is that of any restore.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -32,13 +31,8 @@ func residentMiB(t *testing.T, pid int) int {
 }
 
 func TestIdleNodeTakesLittleMemory(t *testing.T) {
+	testenv.NoRace(t)
 	t.Parallel()
-	info, _ := debug.ReadBuildInfo()
-	for _, s := range info.Settings {
-		if s.Key == "-race" && s.Value == "true" {
-			t.Skip("the race detector takes several times as much")
-		}
-	}
 	c := synod(t.Context(), "serve", "--data-dir", filepath.Join(t.TempDir(), "data"),
 		"--client-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
 		"--http-listen", "127.0.0.1:0", "--until-stdin-ends", "--log-level", "info")

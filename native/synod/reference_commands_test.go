@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/synod/internal/ctl"
 )
 
@@ -105,6 +106,7 @@ func commandRows(c *cobra.Command) (rows string) {
 }
 
 func TestReferenceListsEveryFlag(t *testing.T) {
+	testenv.Generator(t)
 	pages := []struct{ file, title, commands string }{
 		{"flags.md", "Flags of a node", "serve"},
 		{"client-commands.md", "Commands for keys, leases and users", "ctl"},

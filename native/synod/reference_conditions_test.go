@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -40,6 +41,7 @@ To *free space in the store*, %s.
 `
 
 func TestReferenceListsEveryCondition(t *testing.T) {
+	testenv.Generator(t)
 	// Many remedies include these steps, which the page gives only once.
 	replaceDisk := strings.TrimPrefix(health.LostRecords.New().Do, "stop it, ")
 	startEmpty, command, found := strings.Cut(replaceDisk, ", and run ")

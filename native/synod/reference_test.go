@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -44,6 +45,7 @@ func textBlock(text string) string {
 }
 
 func TestReferenceListsEveryStatement(t *testing.T) {
+	testenv.Generator(t)
 	sections := strings.Split(strings.TrimSpace(scenario.Reference()), "\n\n")
 	introduction, keywords, _ := strings.Cut(sections[0], "\n    ")
 	text := "# Statements of the scenario language\n\n`synod help scenario` prints this text. " +
@@ -103,6 +105,7 @@ func referToEarlierProtocols(name, details string, firstWithText map[string]stri
 }
 
 func TestReferenceListsEveryProtocol(t *testing.T) {
+	testenv.Generator(t)
 	out, log, code := run(t, "protocols")
 	require.Zero(t, code, log)
 	text := "# Protocols for scenarios\n\n`synod protocols` prints this list. Each protocol " +
@@ -141,6 +144,7 @@ func metricsWithAReplica(t *testing.T) (pages string) {
 }
 
 func TestReferenceListsEveryMetric(t *testing.T) {
+	testenv.Generator(t)
 	t.Parallel()
 	c := newNativeWitnessCluster(t)
 	client := c.client(1)
@@ -183,6 +187,7 @@ var routePattern = regexp.MustCompile(
 	`(?m)^func (?:\(.*?\) )?(\w+)|((?:^\t+// .*\n)*)\t+mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)
 
 func TestReferenceListsEveryEndpoint(t *testing.T) {
+	testenv.Generator(t)
 	portsOf := map[string]string{"registerMonitoringRoutes": "HTTP, client, metrics",
 		"Handler": "HTTP", "ProbeServer": "client", "registerKVWebSocket": "HTTP, client"}
 	rows := []string{tableRow("`"+wire.PeerPath+"`", "peer",

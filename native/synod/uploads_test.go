@@ -22,6 +22,7 @@ import (
 
 func TestBurstOfLargeRequestsStaysWithinTheMemoryLimit(t *testing.T) {
 	testenv.Slow(t)
+	testenv.NoRace(t)
 	const mib, uploads = 512, 500
 	// The value is only compared, so the store stays small. The key's version counts the writes.
 	request := &pb.TxnRequest{Compare: []*pb.Compare{{Key: []byte("absent"),

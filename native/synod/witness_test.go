@@ -133,6 +133,7 @@ func soakWitnessCluster(t *testing.T) *witnessCluster {
 }
 
 func TestNodeTooFarBehindTheWitnessReportsWaitingForItsPeer(t *testing.T) {
+	testenv.NoRace(t)
 	c := soakWitnessCluster(t)
 	serves := c.keepWritingAtTwoNodes()
 	c.kill(2)

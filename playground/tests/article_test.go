@@ -230,6 +230,7 @@ func TestArticlePassesAccessibilityAudit(t *testing.T) {
 // article. If SYNOD_ARTICLE_PREVIEW is set, it saves the picture to that file.
 func TestArticleFitsItsPreviewPicture(t *testing.T) {
 	testenv.Soak(t)
+	testenv.Generator(t)
 	t.Parallel()
 	p := openArticle(t, viewport{width: 1200, height: 630})
 	p.do(`const title = document.querySelector("h1");

@@ -86,6 +86,7 @@ func TestProgressOnAMergedPageCountsForItsSuccessor(t *testing.T) {
 }
 
 func TestPuzzleIsSolvedOnlyByTheRightNode(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	p := open(t, desktop, "#paxos.raft")
 	p.preferReducedMotion()

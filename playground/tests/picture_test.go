@@ -35,6 +35,7 @@ func TestExportedGIFShowsALeaderBeingReplaced(t *testing.T) {
 // static site. If SYNOD_PREVIEW is set, it saves the picture to that file.
 func TestClusterFitsThePreviewPicture(t *testing.T) {
 	testenv.Soak(t)
+	testenv.Generator(t)
 	t.Parallel()
 	p := pausedPlay(t, viewport{width: 1200, height: 630})
 	p.wait(fullyVisible(".cluster-view") + " && !" + textOf("#toast"))
@@ -65,6 +66,7 @@ func (p *tab) screenshot(name string) {
 
 func TestRealClusterFitsItsScreenshot(t *testing.T) {
 	testenv.Soak(t)
+	testenv.Generator(t)
 	t.Parallel()
 	p := openLocalCluster(t, screenshotWindow)
 	p.awaitText(".vitals", "1 more failure")
@@ -88,6 +90,7 @@ func TestRealClusterFitsItsScreenshot(t *testing.T) {
 
 func TestWorkbenchFitsItsScreenshot(t *testing.T) {
 	testenv.Soak(t)
+	testenv.Generator(t)
 	t.Parallel()
 	p := open(t, screenshotWindow, "#workbench")
 	p.dispatchKey("End")

@@ -16,6 +16,7 @@ import (
 )
 
 func TestHomePageRunsAClusterWhoseLeaderStopsOnClick(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	p := openPlay(t, desktop, "")
 	p.wait(`document.querySelector(".message")`)

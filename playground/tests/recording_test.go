@@ -104,6 +104,7 @@ func (r *screenRecording) encode() []byte {
 // SYNOD_PICTURE is set, it saves the clip to that file.
 func TestRecordingOfPlayShowsALeaderReplacedAndADiskRepaired(t *testing.T) {
 	testenv.Soak(t)
+	testenv.Generator(t)
 	t.Parallel()
 	link := playLink(t, playScenario(t, "", 17_900))
 	r := recordScreen(openPlay(t, viewport{width: 1120, height: 630}, link))

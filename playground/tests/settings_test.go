@@ -38,6 +38,7 @@ func (p *tab) awaitSizes(sizes string) {
 }
 
 func TestNewUserFindsAndSharesSafeAndUnsafeQuorumsWithoutTyping(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	findAndShareQuorums(t, desktop)
 }

@@ -92,6 +92,7 @@ func (p *tab) moment() string {
 }
 
 func TestSavedPageOpensOfflineAndSavesItselfAgain(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	sender := openShared(t, desktop, "#B-14")
 	sender.change(desktop, pillJS("accept(0, v0)"), menuEntry("Drop"))

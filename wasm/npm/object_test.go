@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func TestOrdinaryClassIsReplicatedOnSimulatedDurableObjects(t *testing.T) {
@@ -16,6 +18,7 @@ func TestOrdinaryClassIsReplicatedOnSimulatedDurableObjects(t *testing.T) {
 }
 
 func TestSimulatedObjectsAreLinearizable(t *testing.T) {
+	testenv.Seeded(t)
 	t.Parallel()
 	t.Log(runScript(t, newProject(t), "object-simulation", simulationArgs()...))
 }

@@ -79,6 +79,7 @@ func TestTypeScriptDeclarationsAcceptTheTestSuiteAndCLIOutput(t *testing.T) {
 }
 
 func TestPackageWorksInWorkerd(t *testing.T) {
+	testenv.Smoke(t)
 	t.Parallel()
 	dir := newProject(t)
 	bundleScript(t, dir, "worker", packageName)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 var (
@@ -29,6 +31,7 @@ func TestDurableObjectSimulatorFollowsCloudflareSemantics(t *testing.T) {
 }
 
 func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
+	testenv.Seeded(t)
 	t.Parallel()
 	dir := newProject(t)
 	installPrevious(t, dir)

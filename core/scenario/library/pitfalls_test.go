@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 const propertiesLink = "../../../../native/docs/reference/statements.md#properties"
@@ -55,6 +57,7 @@ func breaksCell(id string, properties []string) string {
 
 // pitfalls/README.md is generated from the scenarios. `make reference` regenerates it.
 func TestPitfallsPageIsUpToDate(t *testing.T) {
+	testenv.Generator(t)
 	var page strings.Builder
 	page.WriteString(pitfallsPage)
 	files := map[string]string{}
