@@ -5,7 +5,7 @@
 //	go run ./.ci/simulate [-adversary N] [-states N] [-swarm N] [-search]
 //
 // It contains no regression tests, so it shows which bugs the simulators find on their own. The
-// coverage check and `make mutants-sim` both use it.
+// coverage check and `make soak PART=mutants-sim` both use it.
 package main
 
 import (

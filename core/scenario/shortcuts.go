@@ -13,7 +13,7 @@ import (
 // search of confirm.go must follow before anything is called safe or unreachable.
 //
 // The lists below name everything that keeps a shortcut sound. Any other protocol, option, bound or
-// step allows none. Add an entry only with a reason, and then run the oracle of `make soak-search`.
+// step allows none. Add an entry only with a reason, and then run `make soak PART=search`.
 
 // shortcuts is a set of the ways in which a quick search leaves out runs.
 type shortcuts uint8

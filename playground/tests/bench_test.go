@@ -35,7 +35,7 @@ expect once
 expect agree
 `
 
-// benchTable is the table that `make bench-page` prints.
+// benchTable is the table that `make bench WHAT=page` prints.
 type benchTable struct{ lines []string }
 
 // add adds a row without a verdict.
@@ -84,7 +84,7 @@ func rendererCPUTimes(b testing.TB) map[int64]float64 {
 	return times
 }
 
-// BenchmarkPage measures the page, and judges it by its CPU time; see `make bench-page`.
+// BenchmarkPage measures the page, and judges it by its CPU time; see `make bench WHAT=page`.
 // SYNOD_PLAY sets how long a run plays for the memory measurement.
 func BenchmarkPage(b *testing.B) {
 	play, err := time.ParseDuration(os.Getenv("SYNOD_PLAY"))

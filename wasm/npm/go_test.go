@@ -44,7 +44,7 @@ func newLockExample(t testing.TB) (dir string) {
 	return dir
 }
 
-// `make worker-journey` checks the same in the output of wrangler itself.
+// `make soak PART=repository` checks the same in the output of wrangler itself.
 func TestDeployedLockExampleImportsNothingOfALocalRun(t *testing.T) {
 	const example = root + "/native/examples/locks/worker/"
 	require.Contains(t, string(testenv.ReadFile(t, example+"wrangler.toml")), `main = "worker.js"`)

@@ -62,7 +62,7 @@ func TestResponsesMatchEtcdExceptForDocumentedDifferences(t *testing.T) {
 	}
 	runSeed := func(seed uint64) {
 		run(fmt.Sprint("seed=", seed), func(p *serverPair) {
-			p.t.Logf("to replay: make differential SEED=%d", seed)
+			p.t.Logf("to replay: make soak PART=differential SEED=%d", seed)
 			sendRandomRequests(p, seed)
 		})
 	}

@@ -13,7 +13,7 @@
 //
 // Run all of them, or choose some and add another build of Synod:
 //
-//	make bench-node
+//	make bench WHAT=node
 //	go -C native/bench run ./node -groups plain,kubernetes -rounds 3 -baseline /usr/bin/synod
 //
 // Each load runs on the clusters in turn, and the order rotates between rounds. The command prints

@@ -3,7 +3,7 @@
 // backup is restored. One test sends writes through proxies while a node catches up, and another
 // compares the h2spec results of Synod and etcd.
 //
-//	make programs
+//	make soak PART=programs
 //
 // The package is in the benchmark module because this module already depends on etcd and can start
 // both kinds of cluster.

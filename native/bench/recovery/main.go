@@ -2,15 +2,15 @@
 // to normal after it. On slow links, it also measures catching up, a rolling restart, overload, and
 // writes beside an import. It compares Synod with etcd 3.7.
 //
-//	make bench-recovery
-//	make soak-faults                                  # the faults, once, and only for Synod
+//	make bench WHAT=recovery
+//	make soak PART=faults                             # the faults, once, and only for Synod
 //	go -C native/bench run ./recovery -only faults    # takes about 19 minutes
 //	go -C native/bench run ./recovery -rows 'kill,cut-all-*' -systems synod -synod /usr/bin/synod
 //	go -C native/bench run ./recovery -only log,snapshot
 //	go -C native/bench run ./recovery -only sustained # takes about two minutes
 //	go -C native/bench run ./recovery -only import    # takes about a minute
 //	go -C native/bench run ./recovery -only memory    # needs 12 GiB, and is not run by default
-//	go -C native/bench run ./recovery -only links     # or: make bench-links; not run by default
+//	go -C native/bench run ./recovery -only links     # is not run by default either
 //
 // Each measurement runs on a new cluster of each program, and only links and some of the faults
 // are repeated. It needs Linux. The faults also need root or user namespaces, and the programs

@@ -1,7 +1,7 @@
 // Command rsm compares libraries for replicated state machines: Synod's native/rsm, hashicorp/raft
 // and dragonboat.
 //
-//	go -C native/bench run ./rsm    # or: make bench-rsm
+//	go -C native/bench run ./rsm    # or: make bench WHAT=rsm
 //
 // Each library runs three nodes, first in this process and then in three processes. The nodes
 // communicate over loopback TCP and sync their logs before they acknowledge a command. A fixed

@@ -1,4 +1,4 @@
-// The benchmark for `make bench-npm`. For each call, it prints the median CPU time of all threads
+// The benchmark for `make bench WHAT=npm`. For each call, it prints the median CPU time of all threads
 // and the size of the WebAssembly memory.
 
 import { explore, link, Replica, run, svg } from "@synodlab/synod";

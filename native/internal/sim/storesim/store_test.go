@@ -78,7 +78,7 @@ func TestSeedsWithDivergencePass(t *testing.T) {
 	runSeedsWith(t, 300, func(p sim.Plan) bool { return p.Diverges })
 }
 
-// runSeedsWith runs those of the first seeds whose plans are wanted. `make mutants-sim` counts the
+// runSeedsWith runs those of the first seeds whose plans are wanted. The soak counts the
 // seeds that it reports for each mutant of a whole node.
 func runSeedsWith(t *testing.T, count uint64, wanted func(sim.Plan) bool) {
 	testenv.Soak(t)
