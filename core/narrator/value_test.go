@@ -401,6 +401,9 @@ func TestOpenValueEndsWithTheValuesThatCanBeChosen(t *testing.T) {
 		both  = first + "P2 proposes y\ndeliver prepare P2 -> A2 A3\ndeliver all promise\n" +
 			"deliver accept P2 -> A2\n"
 		paxos = "protocol paxos\n" + nodes
+
+		unsynced = "disk sync 1ms\nP1 proposes x\nsync P1\ndeliver all prepare\nsync A1 A2\n" +
+			"deliver all promise\ndeliver accept P1 -> A1\ncrash A3\n"
 	)
 	for text, want := range map[string]string{
 		paxos + first:              "any",
@@ -409,6 +412,9 @@ func TestOpenValueEndsWithTheValuesThatCanBeChosen(t *testing.T) {
 		paxos + both + "crash A1":  "y",
 
 		"protocol textbook prepare-quorum=3 quorum=2\n" + nodes + first: "x",
+
+		paxos + unsynced + "sync A1": "x",
+		paxos + unsynced:             "",
 
 		paxos + both + "crash A1 A2":                                     "",
 		paxos + both + "deliver accept P2 -> A3":                         "",

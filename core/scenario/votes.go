@@ -154,7 +154,7 @@ func (r *Run) runsCorrectPaxos() bool {
 
 // ChoosableValues returns the values that a new ballot can choose, if it hears the present votes of
 // the acceptors that are up. It returns none if the ballot can choose any value. The result is valid
-// only if the protocol is correct single-value Paxos, and a quorum is up.
+// only if the protocol is correct single-value Paxos, a quorum is up, and its votes are durable.
 func (r *Run) ChoosableValues() (values []sim.Value, ok bool) {
 	if !r.runsCorrectPaxos() {
 		return nil, false
@@ -165,6 +165,11 @@ func (r *Run) ChoosableValues() (values []sim.Value, ok bool) {
 		if !r.World.Up(n) {
 			continue
 		}
+		// A crash could still undo this acceptor's vote, and so free a new ballot from its value.
+		if len(r.World.Unsynced(nil, n)) > 0 {
+			return nil, false
+		}
+
 		var v votes.Vote
 		if value, hasVoted := r.readStateVar(n, r.stateVarIndex(voteValueVar)).Value(); hasVoted {
 			v.Value = r.Log.Names.Text(value)
