@@ -47,23 +47,12 @@ func listPossibleSteps() uint32 {
 	return resultSize()
 }
 
-// listCompletions lists the words that are valid at a cursor position in a scenario. The input is
-// the text before the cursor, a zero byte, and the text after the cursor. The result has one word
-// per line.
-//
-//go:wasmexport complete
-func listCompletions(n uint32) uint32 {
-	begun, rest, _ := strings.Cut(inputText(n), "\x00")
-	words := scenario.Complete(begun, rest, scenario.Known())
-	session.out = append(session.out[:0], strings.Join(words, "\n")...)
-	return resultSize()
-}
-
-// listCompletionsWithHelp is like listCompletions, but also explains each word and gives examples
-// of other valid input. The result is the JSON written by scenario.AppendOffers.
+// listCompletions lists the words that are valid at a cursor position in a scenario, and examples
+// of other valid input, each with an explanation. The input is the text before the cursor, a zero
+// byte, and the text after the cursor. The result is the JSON written by scenario.AppendOffers.
 //
 //go:wasmexport offers
-func listCompletionsWithHelp(n uint32) uint32 {
+func listCompletions(n uint32) uint32 {
 	begun, rest, _ := strings.Cut(inputText(n), "\x00")
 	session.out = scenario.AppendOffers(session.out[:0], begun, rest, scenario.Known())
 	return resultSize()

@@ -257,12 +257,6 @@ func stringTableAddress() unsafe.Pointer {
 	return unsafe.Pointer(unsafe.SliceData(texts))
 }
 
-//go:wasmexport namesize
-func stringTableBytes() uint32 {
-	texts, _ := currentTrace().Names.Table()
-	return uint32(len(texts))
-}
-
 //go:wasmexport nameends
 func stringEndOffsetsAddress() unsafe.Pointer {
 	_, ends := currentTrace().Names.Table()
