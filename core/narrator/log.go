@@ -22,7 +22,6 @@ type logTeller struct {
 	proposals     map[proposalKey]*proposal
 	slots         map[int64]*slotHistory
 	votes         map[slotAt]events
-	executions    map[slotAt]events
 	amnesias      [trace.MaxNodes]events   // at which each node loses all its votes
 	lastAttempts  [trace.MaxNodes]*attempt // the ballot that each node pursues at the end, or nil
 
@@ -54,7 +53,6 @@ func newLogTeller(n *narrator) *logTeller {
 		proposals:      map[proposalKey]*proposal{},
 		slots:          map[int64]*slotHistory{},
 		votes:          map[slotAt]events{},
-		executions:     map[slotAt]events{},
 	}
 	for _, c := range n.log.MemberChanges {
 		t.memberChanges[slotBallot{c.Slot, c.Ballot}] = c
@@ -95,8 +93,8 @@ func (t *logTeller) indexEvent(i int) {
 	case t.isNote(i, trace.Wiped), r.Kind == trace.Restart && t.format == wholeLog:
 		t.amnesias[r.Node] = append(t.amnesias[r.Node], i)
 	case r.Kind == trace.Execute:
-		key := slotAt{r.Node, r.Slot}
-		t.executions[key] = append(t.executions[key], i)
+		s := t.slot(r.Slot)
+		s.executors = s.executors.With(r.Node)
 	}
 }
 
@@ -133,6 +131,8 @@ func (t *logTeller) tell(i int) {
 		t.slot(r.Slot).learn(r)
 		t.tellDuplicate(i)
 	case r.Kind == trace.Execute:
+		s := t.slot(r.Slot)
+		s.executedBy = s.executedBy.With(r.Node)
 		t.tellUnchosenExecution(i)
 		t.tellDuplicate(i)
 	case r.Kind == trace.Configure && t.isFirst(NewMembers, r.Slot, r.Value):
@@ -225,8 +225,8 @@ func (t *logTeller) tellDuplicate(i int) {
 	for _, choice := range c.choices {
 		slot := choice.Slot
 		hasPassed := t.slot(slot).learnedBy.Has(r.Node) && t.slot(slot-1).learnedBy.Has(r.Node)
-		skips := slot > first && len(t.executions[slotAt{r.Node, slot}]) == 0 &&
-			len(t.executions[slotAt{r.Node, first}].before(i+1)) > 0
+		skips := slot > first && !t.slot(slot).executors.Has(r.Node) &&
+			t.slot(first).executedBy.Has(r.Node)
 		if hasPassed && skips && t.isFirst(SkipsDuplicate, slot, r.Value) {
 			f := about(SkipsDuplicate, i, r.Node, Entry{Slot: slot, Value: r.Value})
 			f.Slot = first

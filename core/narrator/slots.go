@@ -26,7 +26,8 @@ type proposalKey struct {
 
 // slotHistory is what happens in one slot.
 type slotHistory struct {
-	choices events // in the whole run; there are several only if it is unsafe
+	choices   events    // in the whole run; there are several only if it is unsafe
+	executors check.Set // in the whole run
 
 	// These describe the events that have been told.
 	voted       []*proposal  // one for each entry that has got a vote
@@ -34,6 +35,7 @@ type slotHistory struct {
 	isContested bool         // a line explains a proposal, so the choice needs one too
 	learned     trace.Value
 	learnedBy   check.Set
+	executedBy  check.Set
 }
 
 //go:noinline

@@ -85,9 +85,11 @@ func entriesInMessage(m *sim.Message) (batch trace.Entries, hasMore bool) {
 		return batch, false
 	}
 
+	// This runs for every message of a drawn run, and most have at most one entry.
+	room := max(len(m.Body)-paxos.MessageHeaderBytes, 0) / paxos.EntryHeaderBytes
+	entries := make([]paxos.Entry, min(room, maxBatchEntries))
 	var msg paxos.Message
-	var entries [maxBatchEntries]paxos.Entry
-	if _, err := paxos.DecodeMessage(m.Body, &msg, entries[:]); err != nil {
+	if _, err := paxos.DecodeMessage(m.Body, &msg, entries); err != nil {
 		return batch, false // a forged message has no body
 	}
 

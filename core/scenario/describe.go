@@ -90,15 +90,8 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 // writePromisesJSON writes, by message, the entries of each promise that carries several.
 func (r *Run) writePromisesJSON(w *trace.JSONWriter) {
 	w.Open("promises", '{')
-	written := map[uint32]bool{}
-	for i := range r.Log.Records {
-		id := r.Log.Records[i].Message
-		batch := r.batches[id]
-		isPromise := batch.LastSlot == 0
-		if isPromise && len(batch.Names) > 1 && !written[id] {
-			written[id] = true
-			w.Strings(strconv.Itoa(int(id)), batch.Names)
-		}
+	for _, id := range r.batchedPromises {
+		w.Strings(strconv.Itoa(int(id)), r.batches[id].Names)
 	}
 	w.Close('}')
 }
@@ -267,8 +260,13 @@ func (r *Run) keepBatches() {
 	}
 	r.batches = map[uint32]trace.Entries{}
 	r.World.Hooks.Numbered = func(m *sim.Message) {
-		if batch, hasMore := r.Protocol.Batch(m); hasMore {
-			r.batches[m.ID] = batch
+		batch, hasMore := r.Protocol.Batch(m)
+		if !hasMore {
+			return
+		}
+		r.batches[m.ID] = batch
+		if isPromise := batch.LastSlot == 0; isPromise && len(batch.Names) > 1 {
+			r.batchedPromises = append(r.batchedPromises, m.ID)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package scenario
 
 import (
+	"encoding/json"
+	"maps"
 	"slices"
 	"testing"
 
@@ -41,6 +43,12 @@ func TestLabelNamesAllEntriesOfItsMessage(t *testing.T) {
 			}
 		}
 		require.Contains(t, labels, label)
+
+		var description struct{ Promises map[string][]string }
+		require.NoError(t, json.Unmarshal(r.AppendDescription(nil), &description))
+		if label == "promise(5, 1, A B)" {
+			require.Equal(t, [][]string{{"A", "B"}}, slices.Collect(maps.Values(description.Promises)))
+		}
 	}
 }
 

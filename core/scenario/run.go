@@ -69,7 +69,8 @@ type Run struct {
 	pollCount              int    // the number of calls to chargeForRechecks
 	advancedToTime         Micros // the latest time given to AdvanceTo
 
-	batches map[uint32]trace.Entries // see keepBatches
+	batches         map[uint32]trace.Entries // see keepBatches
+	batchedPromises []uint32                 // the IDs of the promises among them that have several entries
 
 	// Never iterate over the maps below: their random order would make runs nondeterministic.
 	controlBlockSteps    map[*Step]bool       // the steps of the `control` block, if one is running
