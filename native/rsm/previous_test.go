@@ -49,12 +49,19 @@ type sequenceGroup struct {
 	peers, clients [3]string
 	stop           [3]func() // ends a process, and checks its log
 
-	mu           sync.Mutex
-	acknowledged map[string]int
+	mu    sync.Mutex
+	words map[string]wordHistory
+}
+
+// A wordHistory is the clients' record of one word.
+type wordHistory struct {
+	number       int
+	sent         int
+	acknowledged int
 }
 
 func newSequenceGroup(t *testing.T, version int) *sequenceGroup {
-	g := &sequenceGroup{t: t, dir: t.TempDir(), version: version, acknowledged: map[string]int{}}
+	g := &sequenceGroup{t: t, dir: t.TempDir(), version: version, words: map[string]wordHistory{}}
 	for i := range g.peers {
 		g.peers[i] = testenv.FreeAddress(t)
 		g.clients[i] = testenv.FreeAddress(t)
@@ -101,27 +108,37 @@ func (g *sequenceGroup) get(ctx context.Context, i int, path string, answer any)
 	return json.Unmarshal(body, answer)
 }
 
-// add sends a word to the node with index i, and records its number if it is acknowledged.
+// add sends a word to the node with index i, and checks that a repeated word keeps its number.
 func (g *sequenceGroup) add(ctx context.Context, i int, word string) error {
 	var number int
-	if err := g.get(ctx, i, "/add?"+word, &number); err != nil {
-		return err
-	}
+	err := g.get(ctx, i, "/add?"+word, &number)
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.acknowledged[word] = number
-	return nil
+	history := g.words[word]
+	history.sent++
+	if err == nil {
+		if history.acknowledged > 0 {
+			assert.Equal(g.t, history.number, number, "repeating word %s", word)
+		}
+		history.number = number
+		history.acknowledged++
+	}
+	g.words[word] = history
+	return err
 }
 
-// startLoad sends new words to every node until the returned function is called.
+// startLoad sends new and repeated words to every node until the returned function is called.
 func (g *sequenceGroup) startLoad() (stop func()) {
 	ctx, cancel := context.WithCancel(g.t.Context())
 	var clients sync.WaitGroup
 	for i := range g.clients {
 		clients.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
-				_ = g.add(ctx, i, fmt.Sprintf("%d-%d", i, n)) // its node may be restarting
-				time.Sleep(10 * time.Millisecond)
+				// These fail while their nodes restart.
+				_ = g.add(ctx, i, fmt.Sprintf("%d-%d", i, n))
+				_ = g.add(ctx, (i+1)%len(g.clients), fmt.Sprintf("%d-%d", i, n/2))
+				time.Sleep(20 * time.Millisecond)
 			}
 		})
 	}
@@ -184,12 +201,17 @@ func TestRollingUpgradeFromThePreviousReleaseAndRollbackLoseNothing(t *testing.T
 		}
 
 		for i := range g.clients {
-			var numbers map[string]int
+			var applied map[string]struct{ Number, Commands int }
 			require.EventuallyWithT(t, func(t *assert.CollectT) {
-				require.NoError(t, g.get(g.t.Context(), i, "/all", &numbers))
+				require.NoError(t, g.get(g.t.Context(), i, "/all", &applied))
 			}, timeout, 50*time.Millisecond)
-			for word, number := range g.acknowledged {
-				require.Equal(t, number, numbers[word], "word %s at node %d", word, i+1)
+			for word, history := range g.words {
+				where := fmt.Sprintf("word %s at node %d", word, i+1)
+				require.GreaterOrEqual(t, applied[word].Commands, history.acknowledged, where)
+				require.LessOrEqual(t, applied[word].Commands, history.sent, where)
+				if history.acknowledged > 0 {
+					require.Equal(t, history.number, applied[word].Number, where)
+				}
 			}
 		}
 	})

@@ -27,23 +27,31 @@ var (
 )
 
 // A sequence gives each new word the next number, so a command can safely be repeated.
-type sequence struct{ numbers map[string]int }
+type sequence struct{ words map[string]entry }
+
+type entry struct {
+	Number   int
+	Commands int // how often the word has been applied
+}
 
 func (s *sequence) Apply(_ uint64, word []byte) []byte {
-	if s.numbers[string(word)] == 0 {
-		s.numbers[string(word)] = len(s.numbers) + 1
+	e, known := s.words[string(word)]
+	if !known {
+		e.Number = len(s.words) + 1
 	}
-	return fmt.Append(nil, s.numbers[string(word)])
+	e.Commands++
+	s.words[string(word)] = e
+	return fmt.Append(nil, e.Number)
 }
 
 func (s *sequence) Snapshot() io.WriterTo {
-	b, _ := json.Marshal(s.numbers) // it cannot fail for this type
+	b, _ := json.Marshal(s.words) // it cannot fail for this type
 	return bytes.NewReader(b)
 }
 
 func (s *sequence) Restore(r io.Reader) error {
-	clear(s.numbers)
-	return json.NewDecoder(r).Decode(&s.numbers)
+	clear(s.words)
+	return json.NewDecoder(r).Decode(&s.words)
 }
 
 func (*sequence) Version() int                 { return *version }
@@ -62,7 +70,7 @@ func main() {
 	for i, address := range flag.Args() {
 		config.Peers[i+1] = address
 	}
-	machine := &sequence{map[string]int{}}
+	machine := &sequence{map[string]entry{}}
 	group, err := rsm.Open(config, machine)
 	if err != nil {
 		log.Fatal(err)
@@ -73,9 +81,9 @@ func main() {
 		respond(w, json.RawMessage(number), err)
 	})
 	http.HandleFunc("/all", func(w http.ResponseWriter, r *http.Request) {
-		var numbers map[string]int
-		err := group.Read(r.Context(), func() { numbers = maps.Clone(machine.numbers) })
-		respond(w, numbers, err)
+		var words map[string]entry
+		err := group.Read(r.Context(), func() { words = maps.Clone(machine.words) })
+		respond(w, words, err)
 	})
 	http.HandleFunc("/troubles", func(w http.ResponseWriter, _ *http.Request) {
 		respond(w, group.Status().Troubles, nil)
