@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // strictLoad is a load of writes and reads that retries nothing, and fails the test on any error.
@@ -149,7 +153,13 @@ func switchProgramAndReturn(t *testing.T, founder, other string) {
 	awaitWrites()
 	for _, program := range []string{other, founder} {
 		for number := 1; number <= clusterSize; number++ {
-			runLine(t, 0, fmt.Sprint(status, " --can-stop ", number))
+			canStop := fmt.Sprint(status, " --can-stop ", number)
+			runLine(t, 0, canStop)
+			c.eventually("the command of the previous release to agree", func() bool {
+				old := exec.Command(previousRelease(t), strings.Fields(canStop)...)
+				old.Env = cli.WithoutSettings(os.Environ())
+				return old.Run() == nil
+			})
 			t.Logf("restarting node %d while node %d leads", number, c.leader())
 			require.NoError(t, c.stop(number))
 			c.programs[number-1] = program
