@@ -8,6 +8,8 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
@@ -45,6 +47,23 @@ func TestGroupIsUpgradedFromThePreviousReleaseAndRolledBack(t *testing.T) {
 	installPrevious(t, dir)
 	bundleScript(t, dir, "replicated/mixed", packageName)
 	run(t, dir, "node", "mixed.js")
+}
+
+func TestEachKindOfGroupKeepsItsKeysInAnUpgradeAndARollback(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	dir := newProject(t)
+	installPrevious(t, dir)
+
+	machine, err := filepath.Abs("testdata/journal/main.go")
+	require.NoError(t, err)
+	// The working directory decides which release's package durable the machine gets.
+	for name, source := range map[string]string{"previous": previousSource(t), "current": root} {
+		run(t, source, "env", "GOOS=wasip1", "GOARCH=wasm", "go", "build", "-buildmode=c-shared",
+			"-buildvcs=false", "-o", filepath.Join(dir, name+".wasm"), machine)
+	}
+
+	runScript(t, dir, "rollout")
 }
 
 func TestWrappedDurableObjectSupportsAdminOperationsInWorkerd(t *testing.T) {
