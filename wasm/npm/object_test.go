@@ -69,7 +69,8 @@ func TestClassRunsWhereThePrototypesAreFrozen(t *testing.T) {
 		export class Locks extends replicate(Reader) {}
 		export default { async fetch({ url }, { SEATS }) {
 			if (url.endsWith("/pin"))
-				Object.defineProperty(globalThis, "fetch", { value: fetch, configurable: false });
+				Object.defineProperty(globalThis, "fetch",
+					{ value() {}, configurable: false, writable: false });
 			return Response.json(await stub(SEATS, "g", { timeoutMs: 30_000 }).read().catch(String));
 		} };`)
 	d := newDurableHost(t, filepath.Join(dir, "test.js"), "SEATS")
@@ -111,7 +112,8 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	}
 	require.Equal(t, "unnoticed", invoke("/bystand", ""))
 
-	for use := range strings.FieldsSeq("fetch beacon timer binding imported sql sockets forever") {
+	const uses = "fetch beacon cache caches dial timer binding imported sql sockets forever"
+	for use := range strings.FieldsSeq(uses) {
 		require.Contains(t, invoke("/misuse", `"`+use+`"`), "a replicated class cannot use", use)
 	}
 	for _, method := range []string{"hold", "save", "restore"} {

@@ -5,14 +5,9 @@ import { DurableObject, env as importedEnv } from "cloudflare:workers";
 import { group, listen, replicate, stub } from "@synodlab/synod/replicated";
 
 const earlierTimer = setTimeout;
-const globals = () => [
-  fetch,
-  setTimeout,
-  scheduler,
-  crypto.subtle.digest,
-  Response.prototype.text,
-];
-const earlierGlobals = globals();
+const globals = () => [fetch, setTimeout, scheduler.wait, crypto.subtle.digest, WebSocket];
+const describeGlobals = () => globals().map(({ name, length }) => `${name}/${length}`);
+const earlierGlobals = describeGlobals();
 
 /** Returns a stream that ends long after the call would have been answered, as on a busy machine. */
 function slowStream() {
@@ -67,6 +62,9 @@ class Seats extends DurableObject {
     const uses = {
       fetch: () => fetch("data:,"),
       beacon: () => navigator.sendBeacon("data:,"),
+      cache: () => caches.default.match("http://a"),
+      caches: () => caches.open("any"),
+      dial: () => new WebSocket("no address"),
       timer: () => scheduler.wait(1),
       binding: () => this.env.SEATS.getByName("other"),
       imported: () => importedEnv.SEATS.getByName("other"),
@@ -117,7 +115,10 @@ async function bystand(env) {
   while (!isAnswered) {
     await scheduler.wait(20);
     importedEnv.SEATS.idFromName("any");
-    if (globals().some((value, i) => value !== earlierGlobals[i])) return "a global has changed";
+    await caches.open("any");
+    const [socket] = Object.values(new WebSocketPair());
+    if (!(socket instanceof WebSocket) || socket.constructor !== WebSocket) return "a foreign socket";
+    if (`${describeGlobals()}` !== `${earlierGlobals}`) return "a global has changed";
   }
   await call;
   return "unnoticed";

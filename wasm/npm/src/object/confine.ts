@@ -43,8 +43,8 @@ export function encodeValue(value: unknown, name: string): string {
  * Returns a stand-in that a call can keep in a field, but not use. A library may keep it too, so
  * outside calls it acts as the real thing.
  */
-export function blocked(name: string, remedy: string, real: unknown): object {
-  const use = () => (currentInvocation() ? refuse(name, remedy) : (real as () => unknown));
+function blocked(name: string, real: unknown): object {
+  const use = () => (currentInvocation() ? refuse(name, SENDING) : (real as () => unknown));
   // A bound function has no fixed properties, which a proxy would have to report as they are.
   const target = typeof real === "function" ? class {}.bind(null) : {};
   const standIn: object = new Proxy(target, {
@@ -65,10 +65,10 @@ export function blockBindings(env: object, exports: unknown): Bindings {
   const isData = (value: unknown) => isPlainJson(value) || bytesOf(Object(value));
   const entries = Object.entries(env).map(([name, value]) => [
     name,
-    isData(value) ? value : blocked(`env.${name}`, SENDING, value),
+    isData(value) ? value : blocked(`env.${name}`, value),
   ]);
   return {
     env: Object.fromEntries(entries),
-    exports: blocked("the Worker's exports", SENDING, exports),
+    exports: blocked("the Worker's exports", exports),
   };
 }

@@ -1,24 +1,28 @@
-// Gives the code of a call its own view of some globals, which also holds after an `await`.
+// Makes some of the runtime's functions act differently for the code of a call, also after an `await`.
 //
-// Each of those properties becomes an accessor. Outside a call it yields the value that the property
-// would otherwise have, and it can be assigned as before. It is never removed, because a callback
-// may still run long after its call has failed.
+// Each of them is replaced with a proxy that checks who is calling it, and otherwise is the function
+// itself. The property stays an ordinary one, because libraries for mocks cannot replace an accessor.
+// The proxy is never removed, because a callback may still run long after its call has failed.
 
-import { blocked, refuse, SENDING, USE_LISTEN } from "./confine";
+import { refuse, SENDING, USE_LISTEN } from "./confine";
 import { currentInvocation } from "./invocation";
 
 const USE_ALARM = "call ctx.storage.setAlarm, and do the work in a method alarm()";
 
-/** The globals that a call cannot use, with the remedy for each. */
-export const REFUSED_GLOBALS = {
+/** The functions that a call cannot use, by their paths from the global object, with the remedies. */
+const REFUSED = {
   fetch: SENDING,
-  caches: SENDING,
+  "navigator.sendBeacon": SENDING,
+  "caches.open": SENDING,
+  "Cache.prototype.match": SENDING,
+  "Cache.prototype.put": SENDING,
+  "Cache.prototype.delete": SENDING,
   WebSocket: SENDING,
   EventSource: SENDING,
   WebSocketPair: USE_LISTEN,
   setTimeout: USE_ALARM,
   setInterval: USE_ALARM,
-  scheduler: USE_ALARM,
+  "scheduler.wait": USE_ALARM,
 };
 
 const BODY = ["arrayBuffer", "blob", "bytes", "formData", "json", "text"];
@@ -42,12 +46,11 @@ const WORK: Record<string, (string | symbol)[]> = {
 /** workerd settles these classes' promises at once, so no section keeps their results back. */
 const UNGATED = ["SubtleCrypto", "Blob"];
 
-/** Marks our getters. They also serve the calls of another copy of the package. */
+/** A proxy has itself under this key. It also serves the calls of another copy of the package. */
 const GUARD = Symbol.for("synod.guard");
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 type Work = [prototype: object, name: string | symbol, isGated: boolean];
-type Guard = [owner: object, name: string | symbol, forCalls: (real: never) => unknown];
 
 let guards: Guard[] | undefined;
 
@@ -62,13 +65,70 @@ export function listWork(): Work[] {
 /** Wraps a method from `listWork`, so that its promises, or its iterator's, go through `watch`. */
 export function watched(real: Method, watch: (work: Promise<unknown>) => unknown): Method {
   return function (...args) {
-    const result = real.apply(this, args) as Promise<unknown> | { next: Method };
-    if ("then" in result) return watch(result);
-    result.next = watched(result.next, watch);
+    // A mock may return anything.
+    const result = real.apply(this, args) as { then?: unknown; next?: Method } | undefined;
+    if (result?.then) return watch(result as Promise<unknown>);
+    if (result?.next) result.next = watched(result.next, watch);
     return result;
   };
 }
 
+/** Keeps a proxy in one property, whatever function other code puts there. */
+class Guard {
+  private proxies = new WeakMap<Method, Method>();
+
+  constructor(
+    private findOwner: () => object,
+    private name: string | symbol,
+    /** Returns the function that a call gets in place of the real one. */
+    private forCalls: (real: Method) => Method,
+    private onFailure?: () => void,
+  ) {}
+
+  install(): void {
+    const { name } = this;
+    const owner = this.findOwner();
+    const real: unknown = Reflect.get(owner, name);
+    if (!needsProxy(real)) return;
+
+    const holder = holderOf(owner, name) ?? owner;
+    const get = Object.getOwnPropertyDescriptor(holder, name)?.get;
+    const toProxy = (value: unknown) => (needsProxy(value) ? this.proxyFor(value) : value);
+    // Other code's accessor may yield another function each time, so it has to stay.
+    const property = get ? { get: () => toProxy(get.call(owner)) } : { value: toProxy(real) };
+    if (!Reflect.defineProperty(holder, name, property)) this.onFailure?.();
+  }
+
+  private proxyFor(real: Method): Method {
+    const known = this.proxies.get(real);
+    if (known) return known;
+
+    const replacement = this.forCalls(real);
+    const current = () => (currentInvocation() ? replacement : real);
+    const proxy: Method = new Proxy(real, {
+      apply: (_, self, args) => Reflect.apply(current(), self, args),
+      construct: (_, args, as) => Reflect.construct(current(), args, as === proxy ? real : as),
+      get: (_, key, receiver) => (key === GUARD ? proxy : Reflect.get(real, key, receiver)),
+    });
+    this.proxies.set(real, proxy);
+    // This keeps `socket.constructor === WebSocket` true.
+    if (real.prototype?.constructor === real)
+      Reflect.defineProperty(real.prototype, "constructor", { value: proxy });
+    return proxy;
+  }
+}
+
+/** Returns the object in the prototype chain that has the property. */
+function holderOf(object: object | null, name: string | symbol): object | null {
+  if (!object || Object.hasOwn(object, name)) return object;
+  return holderOf(Object.getPrototypeOf(object), name);
+}
+
+function needsProxy(value: unknown): value is Method {
+  return typeof value === "function" && Reflect.get(value, GUARD) !== value;
+}
+
+/** A frozen prototype is no error, because untracked work can still be awaited. */
 function tracked([prototype, name, isGated]: Work): Guard {
   function track(work: Promise<unknown>): Promise<unknown> {
     const invocation = currentInvocation();
@@ -76,54 +136,28 @@ function tracked([prototype, name, isGated]: Work): Guard {
     invocation?.include(work);
     return work;
   }
-  return [prototype, name, (real) => watched(real, track)];
+  const forCalls = (real: Method) => watched(real, track);
+  return new Guard(() => prototype, name, forCalls);
 }
 
-function listGuards(): Guard[] {
-  const refused = (owner: object, name: string, remedy: string): Guard => [
-    owner,
-    name,
-    (real) => blocked(name, remedy, real),
-  ];
-  return [
-    ...Object.entries(REFUSED_GLOBALS).map(([name, remedy]) => refused(globalThis, name, remedy)),
-    refused(globalThis.navigator ?? {}, "sendBeacon", SENDING),
-    ...listWork().map(tracked),
-  ];
-}
-
-function install(guard: Guard): void {
-  const [owner, name, forCalls] = guard;
-  let holder = owner;
-  while (holder && !Object.hasOwn(holder, name)) holder = Object.getPrototypeOf(holder);
-  const original = holder && Object.getOwnPropertyDescriptor(holder, name);
-  if (!original || (original.get && GUARD in original.get)) return;
-  if (!original.configurable) {
-    // Untracked work can still be awaited, but an unguarded global could send.
-    if (owner !== globalThis) return;
-    const remedy = "redefine it with configurable: true, or assign to it";
-    refuse(`a global ${String(name)} that is not configurable`, remedy);
+function refused([path, remedy]: [string, string]): Guard {
+  const names = path.split(".");
+  const name = names.pop()!;
+  const findOwner = () =>
+    names.reduce<object>((parent, step) => Reflect.get(parent, step) ?? {}, globalThis);
+  function refuseUse(): never {
+    return refuse(path, remedy);
   }
-
-  const real = Reflect.get(owner, name) as never;
-  const replacement = forCalls(real);
-  const get = Object.assign(() => (currentInvocation() ? replacement : real), { [GUARD]: true });
-  function set(this: object | undefined, value: never): void {
-    // An object that only inherits the property gets its own, as it would without the accessor.
-    if (this && this !== holder) {
-      const ordinary = { configurable: true, enumerable: true, writable: true };
-      Object.defineProperty(this, name, { ...ordinary, value });
-      return;
-    }
-    // A new accessor leaves this one as it is, for code that has saved it and will put it back.
-    Object.defineProperty(holder, name, { value, writable: true });
-    install(guard);
-  }
-  Object.defineProperty(holder, name, { get, set });
+  const onFailure = () =>
+    refuse(
+      `a global ${path} that is not configurable`,
+      "redefine it with configurable: true, or assign to it",
+    );
+  return new Guard(findOwner, name, () => refuseUse, onFailure);
 }
 
-/** Is needed before each call, because other code may have redefined a property. */
+/** Is needed before each call, because other code may have replaced a function. */
 export function guardGlobals(): void {
-  guards ??= listGuards();
-  for (const guard of guards) install(guard);
+  guards ??= [...Object.entries(REFUSED).map(refused), ...listWork().map(tracked)];
+  for (const guard of guards) guard.install();
 }

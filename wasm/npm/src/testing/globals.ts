@@ -1,7 +1,7 @@
 // Replaces the global sources of time, randomness and I/O for the duration of a run.
 
 import { format } from "node:util";
-import { listWork, REFUSED_GLOBALS, watched } from "../object/globals";
+import { listWork, watched } from "../object/globals";
 import { currentInvocation } from "../object/invocation";
 import { type Network, Socket } from "./network";
 import type { Random } from "./random";
@@ -57,6 +57,22 @@ export class Message {
     return JSON.parse(await this.text());
   }
 }
+
+function notSimulated(): never {
+  throw new Error("the test kit does not simulate this part of the runtime");
+}
+
+class Cache {}
+Object.assign(Cache.prototype, { match: notSimulated, put: notSimulated, delete: notSimulated });
+
+/** A call must be refused for using these, although Node may lack them. */
+const STAND_INS = {
+  Cache,
+  caches: { default: new Cache(), open: notSimulated },
+  scheduler: { wait: notSimulated },
+  WebSocket: notSimulated,
+  EventSource: notSimulated,
+};
 
 function virtualTime(scheduler: Scheduler): object {
   const now = () => scheduler.date();
@@ -120,10 +136,8 @@ export function replaceGlobals(network: Network, random: Random, logs: string[])
   for (const [prototype, name] of listWork())
     replace(prototype, { [name]: watched(Reflect.get(prototype, name), hold) });
   replace(globalThis, { ...virtualTime(scheduler), WebSocketPair, WebSocketRequestResponsePair });
-  // A call must be refused for using these, although Node lacks some of them. Their guards go with
-  // the run, because Node's and Sinon's mocks do not accept an accessor.
-  for (const name of Object.keys(REFUSED_GLOBALS))
-    replace(globalThis, { [name]: Reflect.get(globalThis, name) });
+  // A call's guards on these go with the run.
+  replace(globalThis, { ...STAND_INS, fetch, setInterval });
   define(globalThis, "Response", { get: () => (currentInvocation() ? real.Response : Message) });
   replace(performance, { now: () => scheduler.now });
   replace(Math, { random: () => random.fraction() });

@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 import { replicate } from "@synodlab/synod";
 import type { Platform } from "../../src/testing/platform";
 import { duration, QUIET_MS, scenario } from "../replicated/fixtures";
-import { client, roles, Store, separate, via } from "./fixtures";
+import { client, roles, Store, separate } from "./fixtures";
 import { run, SCRIPTED, type Script, Scripted } from "./scripted";
 
 const LATE =
   /^TypeError: a replicated class cannot use its storage after the method has returned/;
 const STUCK = /^TypeError: a replicated class cannot use a promise that stays pending/;
 
-/** Returns a timer that a call can use, because it was taken outside. */
+/** Returns a timer that a call can use, if it is taken before the first one. */
 function takeTimer(): (ms: number) => Promise<void> {
   const timer = setTimeout;
   return (ms) => new Promise((resume) => timer(resume, ms));
@@ -231,51 +231,4 @@ class Loading extends Store {
 
 scenario("a method waits for the constructor's section", replicate(Loading), async (_, p) => {
   assert.equal(await client<Loading>(p).state(), "all");
-});
-
-scenario("code outside a call notices nothing while it waits", SCRIPTED, async (rig, p) => {
-  const globals = () => [fetch, setTimeout, crypto.subtle.digest, Request.prototype.text];
-  const [before, sleep] = [globals(), takeTimer()];
-  let kept: typeof setTimeout | undefined;
-  await client(p).total();
-  const [leader] = await roles(rig);
-  Scripted.script = async () => {
-    kept = setTimeout;
-    await sleep(500);
-  };
-  const call = via<Scripted>(p, leader).run();
-
-  await p.sleep(250);
-  assert.deepEqual(globals(), before);
-  await new Promise((resume) => kept!(resume, 1));
-  const request = Object.assign(new Request("http://a"), { text: "own" });
-  assert.deepEqual([request.text, globals()], ["own", before]);
-  await call;
-});
-
-scenario("a global that a library has replaced stays refused", SCRIPTED, async (_, p) => {
-  const original = fetch;
-  await client(p).total();
-  const replacement = async () => new Response();
-  for (const replace of [
-    () => Reflect.set(globalThis, "fetch", replacement),
-    () => Object.defineProperty(globalThis, "fetch", { value: replacement, writable: true }),
-  ]) {
-    replace();
-    await assert.rejects(
-      run(p, () => fetch("data:,")),
-      /cannot use fetch/,
-    );
-    assert.equal(fetch, replacement);
-    globalThis.fetch = original;
-  }
-});
-
-scenario("a saved descriptor brings a replaced global back", SCRIPTED, async (_, p) => {
-  const original = fetch;
-  await client(p).total();
-  const saved = Object.getOwnPropertyDescriptor(globalThis, "fetch")!;
-  globalThis.fetch = async () => new Response();
-  Object.defineProperty(globalThis, "fetch", saved);
-  assert.equal(fetch, original);
 });

@@ -104,7 +104,9 @@ const REFUSED: [RegExp, Script][] = [
   [/exports: a message would leave/, (ctx) => ctx.exports.Other],
   [/fetch: a message would leave/, () => fetch("data:,")],
   [/setTimeout: call ctx.storage.setAlarm/, () => setTimeout(() => {})],
-  [/scheduler: call ctx.storage.setAlarm/, () => Object(globalThis).scheduler.wait(1)],
+  [/scheduler.wait: call ctx.storage.setAlarm/, () => Object(globalThis).scheduler.wait(1)],
+  [/Cache.prototype.put: a message would leave/, () => Object(caches).default.put()],
+  [/WebSocket: a message would leave/, () => new (class extends WebSocket {})("")],
   [/env.OBJECTS: a message would leave/, (_, env) => stub(env.OBJECTS, "other")],
   [
     /an instance of RegExp in a stored value/,
