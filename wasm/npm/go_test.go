@@ -313,6 +313,9 @@ func TestGoHandlersTakeTurnsAndHonorKeys(t *testing.T) {
 	require.Equal(t, "held by alice with token 1\n", withKey("/lock/a/alice"))
 	require.Equal(t, "the key \"k\" was used for another command\n", withKey("/lock/b/bob"))
 
+	t.Log("A repeated key whose result was given up gets ErrResultGone.")
+	require.Equal(t, "gone, and also unknown: true\n", awaitAnswer(d, "POST", "/displace", ""))
+
 	t.Log("Open streams, panics and canceled requests do not block the others.")
 	for range 12 {
 		stream, err := send(t.Context(), "GET", "/stream", "")
