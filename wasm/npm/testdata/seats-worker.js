@@ -117,7 +117,8 @@ async function bystand(env) {
     importedEnv.SEATS.idFromName("any");
     await caches.open("any");
     const [socket] = Object.values(new WebSocketPair());
-    if (!(socket instanceof WebSocket) || socket.constructor !== WebSocket) return "a foreign socket";
+    if (!(socket instanceof WebSocket) || socket.constructor !== WebSocket)
+      return "a foreign socket";
     if (`${describeGlobals()}` !== `${earlierGlobals}`) return "a global has changed";
   }
   await call;

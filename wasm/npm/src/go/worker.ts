@@ -7,7 +7,7 @@ import { reason } from "../error";
 import { wasRefused } from "../replicated/doubt";
 import { explainVersions } from "../replicated/guest";
 import { keyReused } from "../replicated/machine";
-import { RESULT_GONE } from "../replicated/memory";
+import { RESULT_GONE } from "../replicated/spill";
 import { requireBytes } from "./machine";
 import { type KeepTurn, Overloaded, Turns } from "./turns";
 

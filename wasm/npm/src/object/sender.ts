@@ -8,12 +8,11 @@ import { ATTEMPT_MS, withTimeout } from "../replicated/address";
 import type { Proposal } from "../replicated/admission";
 import { type Attempt, HEDGE_MS } from "../replicated/call";
 import { type Caller, newId } from "../replicated/caller";
-import { GroupError, UnavailableError } from "../replicated/errors";
+import { UnavailableError } from "../replicated/errors";
 import { isFailure, type Outcome } from "../replicated/outcome";
+import { isSpilled } from "../replicated/spill";
 import { isTicket } from "./answers";
 
-/** How long a call looks for a large answer before it runs again. */
-const SEARCH_MS = 1500;
 /** How long later calls wait for the body of a request, which may come from a slow client. */
 const BODY_MS = 1000;
 
@@ -113,7 +112,7 @@ async function deliver(caller: Caller, place: Place, draft: Draft): Promise<Outc
   };
 
   try {
-    const outcome = await caller.callAny((node, signal) => {
+    let outcome = await caller.callAny((node, signal) => {
       place.resendEarlier(node, signal, Math.min(HEDGE_MS, caller.timeoutMs / 4));
       const answer = place.attempt!(node, signal);
       // The replica would go on waiting for a call that has timed out, so tell it at once.
@@ -122,27 +121,12 @@ async function deliver(caller: Caller, place: Place, draft: Draft): Promise<Outc
     });
     if (place.isOvertaken)
       throw new UnavailableError(`group ${caller.name} did not complete the call in time`);
+    if (isSpilled(outcome)) outcome = await caller.findResult(attempt, outcome, place.deadline);
     caller.noteReceived(place.id, outcome);
     if (!isTicket(outcome) || outcome === draft.repeats) return outcome;
-    const searchMs = Math.min(SEARCH_MS, (place.deadline - Date.now()) / 2);
-    // With a new route, a replica that lacks the answer is not avoided in later calls.
-    return await findAnswer(caller.withNewRoute(searchMs), attempt, outcome);
+    return await caller.findResult(attempt, outcome, place.deadline, isTicket);
   } finally {
     place.isOpen = false;
     place.attempt = undefined;
   }
-}
-
-/** Asks the replicas for the answer that a ticket stands for. Returns the ticket if none has it. */
-function findAnswer(
-  caller: Caller,
-  attempt: Attempt<Outcome>,
-  ticket: Outcome,
-): Promise<Outcome> {
-  const ask: Attempt<Outcome> = async (node, signal) => {
-    const outcome = await attempt(node, signal);
-    if (isTicket(outcome)) throw new GroupError("refused", "the replica lacks the answer");
-    return outcome;
-  };
-  return caller.callAny(ask).catch(() => ticket);
 }

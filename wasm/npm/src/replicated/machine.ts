@@ -14,6 +14,7 @@ import { toBytes, toText } from "./parts";
 import { type Paths, UNMOVED } from "./places";
 import { parseSaved } from "./saved";
 import { Stream, withSeed } from "./seeded";
+import type { Spill } from "./spill";
 import { type Timer, withTimers } from "./timers";
 
 const MAX_TIMERS_PER_ENTRY = 1000;
@@ -74,11 +75,16 @@ export class Machine {
   ledger = new Ledger();
   /** The size of the user's state when it was last saved or restored. */
   savedSize = 0;
-  memory = new Memory();
+  memory: Memory;
   /** The random bytes of the entry that is being applied. */
   private stream: Stream | undefined;
 
-  constructor(readonly code: Code) {}
+  constructor(
+    readonly code: Code,
+    private spill?: Spill,
+  ) {
+    this.memory = new Memory(spill);
+  }
 
   get version(): number {
     return this.ledger.version;
@@ -241,6 +247,7 @@ export class Machine {
     this.code.restore(version ? revive(state) : state, version);
     Object.assign(this.ledger, { used: true, timers, pieces: {} });
     this.time = Math.max(this.time, time);
+    this.memory.expire(this.time);
     this.memory.restoreKeys(keys);
   }
 
@@ -306,7 +313,8 @@ export class Machine {
     this.savedSize = stateSize;
     this.time = time;
     this.ledger = ledger;
-    this.memory = new Memory();
+    this.memory = new Memory(this.spill);
+    this.memory.expire(time);
     // The keys go first, because their outcomes are mostly the older ones.
     this.memory.restoreKeys(keys ?? []);
     this.memory.restoreIds(done);

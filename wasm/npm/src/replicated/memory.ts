@@ -4,11 +4,15 @@
 // An outcome is also the mark that keeps its command from running again, so none is forgotten
 // early. Past the budget, a large one is replaced with an error instead. Digests do not cover
 // outcomes, so a replica that replaces them still agrees with one that keeps them all.
+//
+// If a caller may still be waiting for such an outcome, it moves to the storage. Calls cannot wait
+// for room instead, because a command is in the log before the size of its result is known.
 
 import type { KeyUse } from "./backup";
 import { type Id, REMEMBER_MS } from "./entry";
 import { Retry } from "./errors";
 import type { Outcome } from "./outcome";
+import { GONE, type Spill } from "./spill";
 
 const KEY_MS = 10 * 60_000;
 
@@ -25,12 +29,6 @@ const MAX_MARKS = 16 << 20;
 /** The characters that a mark has in a snapshot, apart from its name and its outcome. */
 const MARK_OVERHEAD = 50;
 
-export const RESULT_GONE = "ResultGoneError";
-const GONE: Outcome = JSON.stringify({
-  error: "the call has run, but its large result is no longer kept; read the state instead",
-  name: RESULT_GONE,
-});
-
 export type Done = [id: string, [at: number, Outcome]];
 export type Key = [key: string, KeyUse];
 
@@ -42,6 +40,9 @@ interface Result {
   /** The ID of the latest call that has asked for the outcome, and the time at which that began. */
   id: string | undefined;
   at: number;
+  /** Several calls have asked for it, so one confirmation does not show that all of them have it. */
+  isShared?: true;
+  isConfirmed?: boolean;
 }
 
 interface Mark {
@@ -108,6 +109,10 @@ export class Memory {
   private keys = new Marks(KEY_MS);
   private undelivered = new Pool();
   private delivered = new Pool();
+  private now = 0;
+
+  /** A machine that answers no callers needs no `spill`. */
+  constructor(private spill?: Spill) {}
 
   outcomeOf(id: Id): Outcome | undefined {
     return this.ids.get(String(id))?.result.outcome;
@@ -149,6 +154,8 @@ export class Memory {
     this.release(result);
     result.id = String(id);
     result.at = at;
+    result.isShared = true;
+    result.isConfirmed = false;
     this.ids.add(result.id, at, result);
     this.startDelivery(result);
   }
@@ -157,12 +164,16 @@ export class Memory {
   confirm(id: Id): void {
     const result = this.ids.get(String(id))?.result;
     if (result?.id !== String(id)) return;
+    result.isConfirmed = !result.isShared;
     if (result.keyUntil) this.endDelivery(result);
     // Without a key, nobody can ask for it again.
     else if (this.release(result)) this.giveUp(result);
   }
 
   expire(now: number): void {
+    this.now = now;
+    this.spill?.expire(now);
+
     const releaseIfUnused = (result: Result) => {
       if (result.keyUntil < now && result.at < now - REMEMBER_MS) this.release(result);
     };
@@ -240,7 +251,10 @@ export class Memory {
   }
 
   private giveUp(result: Result): void {
-    this.givenUp += result.outcome.length - GONE.length;
-    result.outcome = GONE;
+    const { outcome, isConfirmed } = result;
+    const until = result.at + REMEMBER_MS;
+    const mayBeAwaited = !isConfirmed && until >= this.now;
+    result.outcome = mayBeAwaited && this.spill ? this.spill.write(outcome, until) : GONE;
+    this.givenUp += outcome.length - result.outcome.length;
   }
 }

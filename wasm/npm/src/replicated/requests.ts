@@ -31,19 +31,11 @@ export class Requests {
    */
   private reads = new Map<string, number>();
 
-  /** The outcome of each waiting command, once it has one. Copies of a command share it. */
-  private commands = new Map<string, { outcome?: Outcome | undefined }>();
-
   constructor(
     private state: State,
     private peers: Peers,
     private onRequest: () => void,
-  ) {
-    state.onOutcome = (id, outcome) => {
-      const command = this.commands.get(String(id));
-      if (command) command.outcome ??= outcome;
-    };
-  }
+  ) {}
 
   get size(): number {
     return this.waiting.size;
@@ -52,27 +44,20 @@ export class Requests {
   /** Calls `onSend` whenever the command goes to the leader. */
   async propose(proposal: Proposal, onSend: () => void): Promise<Outcome> {
     const [{ id }, { code, machine }] = [proposal, this.state];
-    const name = String(id);
-    const command = this.commands.get(name) ?? {};
-    this.commands.set(name, command);
+    let outcome: Outcome | undefined;
     const done = () => {
-      command.outcome ??= machine.outcomeOf(id);
-      return command.outcome !== undefined;
+      outcome = machine.outcomeOf(id);
+      return outcome !== undefined;
     };
-
-    try {
-      // A rise is tested on this replica's state, which proves nothing if that is outdated.
-      const mayRise = code.version > machine.version && !done();
-      if (mayRise && versionNeeded(proposal, this.state) > machine.version) await this.catchUp(0);
-      await this.until(done, () => {
-        const entry = admit(proposal, this.state, this.peers);
-        if (entry) onSend();
-        return entry && [{ kind: "forward", id }, entry];
-      });
-    } finally {
-      this.commands.delete(name);
-    }
-    return command.outcome!;
+    // A rise is tested on this replica's state, which proves nothing if that is outdated.
+    const mayRise = code.version > machine.version && !done();
+    if (mayRise && versionNeeded(proposal, this.state) > machine.version) await this.catchUp(0);
+    await this.until(done, () => {
+      const entry = admit(proposal, this.state, this.peers);
+      if (entry) onSend();
+      return entry && [{ kind: "forward", id }, entry];
+    });
+    return this.state.spill.read(outcome!);
   }
 
   /** Waits until the state has every acknowledged command, and the timers up to `time` have run. */
@@ -132,8 +117,6 @@ export class Requests {
   }
 
   abandon(): void {
-    // The state outlasts sleep, and must not keep this replica in memory.
-    this.state.onOutcome = undefined;
     for (const request of this.waiting) this.end(request, new Retry("the replica has stopped"));
   }
 

@@ -11,14 +11,14 @@
 import { Audit } from "./audit";
 import type { Code } from "./code";
 import { Unstorable } from "./codec";
-import { type Entry, type Id, readEntry } from "./entry";
+import { type Entry, readEntry } from "./entry";
 import { GroupError, SensitiveError, stateError } from "./errors";
 import { isExact, isFormat1, Machine } from "./machine";
-import type { Outcome } from "./outcome";
 import { unpack } from "./parts";
 import { NODES } from "./places";
 import { salvage } from "./seed";
 import { newSeed } from "./seeded";
+import { Spill } from "./spill";
 import type { Store } from "./store";
 import { watchingClock } from "./unseeded";
 import { type Slot, slotsOf } from "./wire";
@@ -50,6 +50,7 @@ function sizeOf(records: Uint8Array[]): number {
 export class State {
   readonly machine: Machine;
   readonly audit: Audit;
+  readonly spill: Spill;
   /** The last slot that was passed to `execute`, and the last one that the machine has applied. */
   seen = 0;
   applied = 0;
@@ -60,8 +61,6 @@ export class State {
   private omission: string | undefined;
   /** Whether new entries get a seed. This stays true, or an outage would bring back the real clock. */
   usesSeeds: boolean;
-  /** Gets each outcome at once, because later entries of the same batch may displace it. */
-  onOutcome: ((id: Id, outcome: Outcome) => void) | undefined;
   /** The latest check, and the size of the commands after it. */
   checked = { slot: 0, version: 0 };
   private uncheckedBytes = 0;
@@ -81,7 +80,8 @@ export class State {
     private store: Store,
     readonly code: Code,
   ) {
-    this.machine = new Machine(code);
+    this.spill = new Spill(store);
+    this.machine = new Machine(code, this.spill);
     this.audit = new Audit(node, store, code, this.machine);
     this.usesSeeds = store.get("usesSeeds") ?? false;
     code.suspect ||= Boolean(store.get("check")?.omitted);
@@ -344,7 +344,6 @@ export class State {
     else watchingClock(() => audit.evidence.noteUnrepeatable(slot), apply);
 
     const outcome = machine.outcomeOf(id);
-    if (outcome) this.onOutcome?.(id, outcome);
     // An effect has its outcome in the log, where no replay can change it.
     if (outcome && isNew && !code.effects)
       audit.receipts.add(slot, outcome, code.guest !== undefined);

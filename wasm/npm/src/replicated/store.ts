@@ -1,8 +1,9 @@
-// Stores a replica's data in its Durable Object's SQLite database, in three tables:
+// Stores a replica's data in its Durable Object's SQLite database, in four tables:
 //
 //   synod_facts     JSON values by name; see Facts
 //   synod_log       packed batches of records, keyed by the index of the batch's last record
 //   synod_snapshot  the packed checkpoint, state and later entries (see state.ts), in pieces
+//   synod_results   large results for up to a minute (see spill.ts), in pieces; it may be dropped
 //
 // The runtime atomically commits all writes that are made without an `await` between them. It holds
 // back the object's later messages until those writes are durable. A record can therefore be
@@ -25,6 +26,7 @@ export const PIECE_BYTES = 512 << 10;
 /** The last row of the log is extended up to this size, which leaves fewer rows to delete. */
 const TAIL_BYTES = 4000;
 const EXTEND_ROW = "UPDATE synod_log SET last = ?, bytes = ? WHERE last = ?";
+const SELECT_RESULT = "SELECT bytes FROM synod_results WHERE piece = ?";
 
 /** A summary of the state at one slot. */
 export interface Check {
@@ -94,7 +96,8 @@ export class Store {
     sql.exec(`
       CREATE TABLE IF NOT EXISTS synod_facts (name TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID;
       CREATE TABLE IF NOT EXISTS synod_log (last INTEGER PRIMARY KEY, bytes BLOB);
-      CREATE TABLE IF NOT EXISTS synod_snapshot (piece INTEGER PRIMARY KEY, bytes BLOB)`);
+      CREATE TABLE IF NOT EXISTS synod_snapshot (piece INTEGER PRIMARY KEY, bytes BLOB);
+      CREATE TABLE IF NOT EXISTS synod_results (piece TEXT PRIMARY KEY, bytes BLOB)`);
     this.format = this.get("version") ?? this.set("version", 1);
     if (this.format > 2) throw newerPackage("object's storage");
     this.disk = this.get("disk") ?? this.set("disk", crypto.randomUUID());
@@ -119,7 +122,8 @@ export class Store {
   reset(disk: string): void {
     const [paths, locations] = [this.get("paths"), this.get("locations")];
     const usesSeeds = this.get("usesSeeds");
-    for (const table of ["facts", "log", "snapshot"]) this.sql.exec(`DELETE FROM synod_${table}`);
+    for (const table of ["facts", "log", "snapshot", "results"])
+      this.sql.exec(`DELETE FROM synod_${table}`);
     this.tail = undefined;
     this.format = this.set("version", paths ? 2 : 1);
     this.disk = this.set("disk", disk);
@@ -197,5 +201,26 @@ export class Store {
     if (slot === undefined) return undefined;
     const rows = this.sql.exec("SELECT bytes FROM synod_snapshot ORDER BY piece").toArray();
     return { slot, bytes: join(rows.map((row) => new Uint8Array(row.bytes as ArrayBuffer))) };
+  }
+
+  saveResult(name: string, bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const piece = bytes.slice(at, at + PIECE_BYTES);
+      this.sql.exec("INSERT INTO synod_results VALUES (?, ?)", `${name}/${at}`, piece);
+    }
+  }
+
+  /** Returns no bytes if there is no such result. */
+  result(name: string): Uint8Array {
+    const pieces: Uint8Array[] = [];
+    for (let at = 0; ; at += PIECE_BYTES) {
+      const [row] = this.sql.exec(SELECT_RESULT, `${name}/${at}`).toArray();
+      if (!row) return join(pieces);
+      pieces.push(new Uint8Array(row.bytes as ArrayBuffer));
+    }
+  }
+
+  deleteResultsBefore(name: string): void {
+    this.sql.exec("DELETE FROM synod_results WHERE piece < ?", name);
   }
 }

@@ -6,10 +6,11 @@ import { Replicated } from "@synodlab/synod";
 import { type Key, Memory } from "../../src/replicated/memory";
 import { toBytes } from "../../src/replicated/parts";
 import { parseSaved } from "../../src/replicated/saved";
-import { NODES, QUIET_MS, scenario, verboseOn } from "./fixtures";
+import { NODES, QUIET_MS, type Rig, scenario, verboseOn } from "./fixtures";
 
 const Verbose = verboseOn(Replicated);
 const MB = 1 << 20;
+const BURST = 16;
 
 scenario("the largest results are given up, but not their keys", Verbose, async (rig, p) => {
   const call = (length: number, key: string) => rig.group.propose<string>(length, { key });
@@ -17,6 +18,7 @@ scenario("the largest results are given up, but not their keys", Verbose, async 
   for (let i = 0; i < 12; i++) await call(MB / 2, `large ${i}`);
   await p.sleep(QUIET_MS);
   for (const node of NODES) assert.ok(rig.snapshotBytes(node) < 7 * MB);
+  assert.equal(spilledRows(rig, 0), 0);
 
   await assert.rejects(call(MB / 2, "large 0"), { name: "ResultGoneError" });
   await assert.rejects(call(1, "large 0"), /was used for another command/);
@@ -44,6 +46,57 @@ scenario("a result on its way outlasts those that have arrived", Verbose, async 
   });
   await rig.group.propose(1);
   assert.match(await unlucky.propose<string>(MB), /^2/);
+});
+
+/** Returns the number of rows in which a replica keeps results. */
+function spilledRows(rig: Rig, node: number): number {
+  return rig.object(node).database.exec("SELECT piece FROM synod_results").length;
+}
+
+/** Makes a burst of calls above the budget, and runs `meanwhile` after their answers are lost. */
+async function loseBurst(rig: Rig, meanwhile: () => Promise<unknown>): Promise<void> {
+  let lost = 0;
+  let reconnect: () => void;
+  const outage = new Promise<void>((resolve) => {
+    reconnect = resolve;
+  });
+  const calls = Array.from({ length: BURST }, (_, i) => {
+    let attempts = 0;
+    const unlucky = rig.through(async (send) => {
+      if (attempts++) return outage.then(send);
+      await send();
+      if (++lost === BURST) void meanwhile().then(reconnect);
+      throw new Error("the response is lost");
+    });
+    return unlucky.propose<string>(MB, i % 2 ? { key: `${i}` } : {});
+  });
+  const results = await Promise.all(calls);
+  assert.equal(new Set(results.map((result) => Number.parseInt(result, 10))).size, BURST);
+  for (const result of results) assert.equal(result.length, MB);
+}
+
+scenario("results on their way outlast the budget and a restart", Verbose, async (rig, p) => {
+  await rig.group.propose(1);
+  await loseBurst(rig, async () => {
+    await p.sleep(4000);
+    assert.ok(rig.snapshotBytes(0) > MB);
+    rig.deploy(Verbose);
+  });
+  assert.ok(spilledRows(rig, 0) > 0);
+
+  await p.sleep(2 * 60_000);
+  await rig.group.propose(1);
+  await p.sleep(QUIET_MS);
+  for (const node of NODES) assert.equal(spilledRows(rig, node), 0);
+});
+
+scenario("a replica that lacks a result on its way is not believed", Verbose, async (rig) => {
+  await rig.group.propose(1);
+  await loseBurst(rig, async () => {
+    // A replica that has installed a snapshot lacks these rows, too.
+    for (const node of [0, 1]) rig.object(node).database.exec("DELETE FROM synod_results");
+    rig.deploy(Verbose);
+  });
 });
 
 void test("new keys wait while the small results fill their budget", () => {
