@@ -46,9 +46,10 @@ export class Answers {
 
   /** A repeated call gets its first ticket back if this run cannot stand for the first. */
   async complete({ id, repeats }: Proposal, logged: Promise<Outcome>): Promise<Outcome> {
-    const answers = this.waiting.get(String(id)) ?? new Map<string, Outcome>();
-    this.waiting.set(String(id), answers);
-    const outcome = await logged.finally(() => this.waiting.delete(String(id)));
+    const name = String(id);
+    const answers = this.waiting.get(name) ?? new Map<string, Outcome>();
+    this.waiting.set(name, answers);
+    const outcome = await logged.finally(() => this.waiting.delete(name));
     if (repeats && !sawSameKeys(repeats, outcome)) return repeats;
     if (!isTicket(outcome)) return outcome;
     return answers.get(outcome) ?? this.kept.get(outcome) ?? outcome;

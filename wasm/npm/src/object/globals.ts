@@ -76,6 +76,8 @@ export function watched(real: Method, watch: (work: Promise<unknown>) => unknown
 /** Keeps a proxy in one property, whatever function other code puts there. */
 class Guard {
   private proxies = new WeakMap<Method, Method>();
+  /** The latest proxy. Comparing with it is faster than reading a property through it. */
+  private latest: Method | undefined;
 
   constructor(
     private findOwner: () => object,
@@ -89,7 +91,7 @@ class Guard {
     const { name } = this;
     const owner = this.findOwner();
     const real: unknown = Reflect.get(owner, name);
-    if (!needsProxy(real)) return;
+    if (real === this.latest || !needsProxy(real)) return;
 
     const holder = holderOf(owner, name) ?? owner;
     const get = Object.getOwnPropertyDescriptor(holder, name)?.get;
@@ -111,6 +113,7 @@ class Guard {
       get: (_, key, receiver) => (key === GUARD ? proxy : Reflect.get(real, key, receiver)),
     });
     this.proxies.set(real, proxy);
+    this.latest = proxy;
     // This keeps `socket.constructor === WebSocket` true.
     if (real.prototype?.constructor === real)
       Reflect.defineProperty(real.prototype, "constructor", { value: proxy });

@@ -7,7 +7,7 @@ import type * as api from "@synodlab/synod";
 import { randomId } from "../replicated/address";
 import { digest } from "../replicated/digest";
 import type { Outlet } from "../replicated/effects";
-import { type Entry, type Id, REMEMBER_MS, writeEntry } from "../replicated/entry";
+import { type Entry, REMEMBER_MS, writeEntry } from "../replicated/entry";
 import type { Machine } from "../replicated/machine";
 import { toBytes } from "../replicated/parts";
 import { Answers } from "./answers";
@@ -135,7 +135,7 @@ export class Pipeline {
     outlet: Outlet,
     isTimeUp: () => boolean,
   ): Promise<void> {
-    const hasRun = (id: Id) => this.pending.has(String(id)) || Boolean(machine.outcomeOf(id));
+    const hasRun = (id: string) => this.pending.has(id) || Boolean(machine.outcomeOf(id));
     const writers = [...this.pending.values()].filter(({ effect }) => effect.writes.length);
     this.changes = this.table.changes + writers.length;
 
@@ -143,7 +143,7 @@ export class Pipeline {
     while (this.held.length < BATCH_ENTRIES) {
       const request = queue.next(hasRun);
       if (!request) break;
-      if (hasRun(request.entry.id)) continue;
+      if (hasRun(request.id)) continue;
 
       await this.run(request, machine, outlet);
       if (isTimeUp()) break;
@@ -185,7 +185,7 @@ export class Pipeline {
     if (effect.writes.length) this.changes++;
 
     const pending = { header, effect, isAlarm: Boolean(action), slot: Number.POSITIVE_INFINITY };
-    this.pending.set(String(id), pending);
+    this.pending.set(request.id, pending);
     if (hasKey) this.keys.add(key);
     this.held.push(...toEntries(pending));
   }

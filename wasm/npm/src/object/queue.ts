@@ -2,13 +2,16 @@
 // at which they wait send them again.
 
 import { ATTEMPT_MS } from "../replicated/address";
-import type { Entry, Id } from "../replicated/entry";
+import type { Entry } from "../replicated/entry";
 import { MAX_REQUESTS } from "../replicated/requests";
 
 /** A call that waits at the replica `from`, or a tick for the alarm. */
 export interface Request {
   from: number;
   entry: Entry;
+  /** The IDs of the call and of the one that it follows, as text. */
+  id: string;
+  after: string | undefined;
   /** The time at which the latest copy arrived. */
   heardAt: number;
 }
@@ -28,26 +31,28 @@ export class Queue {
   }
 
   add(from: number, entry: Entry): void {
-    if (this.waiting.size + this.early.size < 3 * MAX_REQUESTS)
-      this.waiting.set(String(entry.id), { from, entry, heardAt: Date.now() });
+    if (this.waiting.size + this.early.size >= 3 * MAX_REQUESTS) return;
+    const id = String(entry.id);
+    const after = entry.after && String(entry.after);
+    this.waiting.set(id, { from, entry, id, after, heardAt: Date.now() });
   }
 
   /** Removes and returns the first request that need not wait for another. */
-  next(hasRun: (id: Id) => boolean): Request | undefined {
+  next(hasRun: (id: string) => boolean): Request | undefined {
     for (const [id, request] of this.waiting) {
       this.waiting.delete(id);
       // After a burst of slow calls, the group must not stay busy with those that have timed out.
       if (isAbandoned(request)) continue;
 
-      const { after } = request.entry;
+      const { after } = request;
       if (after && !hasRun(after)) {
-        this.early.set(String(after), request);
+        this.early.set(after, request);
         continue;
       }
 
       const follower = this.early.get(id);
       this.early.delete(id);
-      if (follower) this.waiting.set(String(follower.entry.id), follower);
+      if (follower) this.waiting.set(follower.id, follower);
       return request;
     }
     return undefined;

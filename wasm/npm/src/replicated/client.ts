@@ -75,9 +75,11 @@ export function connect(namespace: object, name: string, options: api.GroupOptio
   checkOptions(options, OPTIONS);
   const { locations, timeoutMs = 10_000 } = options;
   logUnknownHints(locations ?? []);
+  let id: string | undefined;
   return (hints: readonly string[] = []) => {
     const address = new Address(namespace as Namespace, name, locations ?? hints);
-    return new Caller(address, routeTo(address.id), timeoutMs);
+    id ??= address.id;
+    return new Caller(address, routeTo(id), timeoutMs);
   };
 }
 

@@ -114,7 +114,7 @@ export class Machine {
   }
 
   /** Returns the outcome of a command that has been executed. */
-  outcomeOf(id: Id): Outcome | undefined {
+  outcomeOf(id: Id | string): Outcome | undefined {
     return this.memory.outcomeOf(id);
   }
 

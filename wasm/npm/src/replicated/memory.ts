@@ -114,7 +114,7 @@ export class Memory {
   /** A machine that answers no callers needs no `spill`. */
   constructor(private spill?: Spill) {}
 
-  outcomeOf(id: Id): Outcome | undefined {
+  outcomeOf(id: Id | string): Outcome | undefined {
     return this.ids.get(String(id))?.result.outcome;
   }
 

@@ -44,9 +44,11 @@ export class Requests {
   /** Calls `onSend` whenever the command goes to the leader. */
   async propose(proposal: Proposal, onSend: () => void): Promise<Outcome> {
     const [{ id }, { code, machine }] = [proposal, this.state];
+    // Each turn asks for the outcome, and it is slow to turn such large numbers into text.
+    const name = String(id);
     let outcome: Outcome | undefined;
     const done = () => {
-      outcome = machine.outcomeOf(id);
+      outcome = machine.outcomeOf(name);
       return outcome !== undefined;
     };
     // A rise is tested on this replica's state, which proves nothing if that is outdated.
