@@ -10,9 +10,9 @@ import { type Action, type Entry, type Id, newerPackage, REMEMBER_MS } from "./e
 import { otherKind, outdated, stateError } from "./errors";
 import { type Done, type Key, Memory } from "./memory";
 import { failure, isFailure, type Outcome, success } from "./outcome";
-import { toBytes, toText } from "./parts";
+import { toText } from "./parts";
 import { type Paths, UNMOVED } from "./places";
-import { parseSaved } from "./saved";
+import { parseSaved, writeSaved } from "./saved";
 import { Stream, withSeed } from "./seeded";
 import type { Spill } from "./spill";
 import { type Timer, withTimers } from "./timers";
@@ -264,7 +264,7 @@ export class Machine {
       version,
       time,
       timers: ledger.timers,
-      keys: memory.saveKeys(),
+      keys: [...memory.saveKeys()],
       locations,
       state,
     });
@@ -291,9 +291,8 @@ export class Machine {
           ledger: { ...this.ledger, version },
         }
       : { version: 1, exact: !this.code.jsonWarning || undefined, ...common };
-    const head = JSON.stringify(saved);
     this.savedSize = state?.length ?? 0;
-    return toBytes(state ? `${head.slice(0, -1)},"state":${state}}` : head);
+    return writeSaved(saved, state);
   }
 
   /** Restores a snapshot into a guest, and shows any difference in the state that it saves. */

@@ -24,10 +24,14 @@ export const SMALL_OUTCOME = 1000;
  */
 const MAX_UNDELIVERED = 8 << 20;
 const MAX_DELIVERED = 4 << 20;
-/** The characters of the IDs, or of the keys, with their small outcomes. */
-const MAX_MARKS = 16 << 20;
-/** The characters that a mark has in a snapshot, apart from its name and its outcome. */
-const MARK_OVERHEAD = 50;
+/**
+ * The characters of the keys with their small outcomes, and of those and the IDs together. So the
+ * keys cannot take all the room from the calls that have none.
+ */
+const MAX_KEY_MARKS = 24 << 20;
+const MAX_MARKS = 28 << 20;
+/** The memory of a mark in characters, apart from its name and its outcome. */
+const MARK_OVERHEAD = 110;
 
 export type Done = [id: string, [at: number, Outcome]];
 export type Key = [key: string, KeyUse];
@@ -55,7 +59,7 @@ interface Mark {
 
 /** The IDs or the keys, in the order in which they expire. */
 class Marks extends Map<string, Mark> {
-  private characters = 0;
+  characters = 0;
 
   constructor(private lifeMs: number) {
     super();
@@ -78,8 +82,8 @@ class Marks extends Map<string, Mark> {
   }
 
   /** Only an entry moves the group's time, so one must get in if it would make a mark expire. */
-  isFull(now: number): boolean {
-    if (this.characters < MAX_MARKS) return false;
+  isFull(limit: number, now: number): boolean {
+    if (this.characters < limit) return false;
     const [oldest] = this.values();
     return oldest!.time >= now - this.lifeMs;
   }
@@ -125,11 +129,12 @@ export class Memory {
 
   /** Throws if the marks have no room for another command. Those can only expire. */
   checkRoom(key: string | undefined, now: number): void {
-    if (this.ids.isFull(now))
+    const roomForIds = MAX_MARKS - Math.min(this.keys.characters, MAX_KEY_MARKS);
+    if (this.ids.isFull(roomForIds, now))
       throw new Retry(
         "the group must remember too many calls of the last minute; call it less often",
       );
-    if (key !== undefined && !this.keys.has(key) && this.keys.isFull(now))
+    if (key !== undefined && !this.keys.has(key) && this.keys.isFull(MAX_KEY_MARKS, now))
       throw new Retry(
         "the group must remember too many keys of the last ten minutes; use fewer keys",
       );
@@ -185,22 +190,18 @@ export class Memory {
     }
   }
 
-  saveIds(): Done[] {
-    const done: Done[] = [];
+  *saveIds(): Iterable<Done> {
     for (const [id, { time, result }] of this.ids) {
       const isLarge = result.outcome.length > SMALL_OUTCOME;
       // The key marks this command too, and has the outcome already.
       if (isLarge && result.keyUntil >= time + REMEMBER_MS) continue;
-      done.push([id, [time, isLarge && result.id !== id ? GONE : result.outcome]]);
+      yield [id, [time, isLarge && result.id !== id ? GONE : result.outcome]];
     }
-    return done;
   }
 
-  saveKeys(): Key[] {
-    return Array.from(this.keys, ([key, { time, command, result }]) => [
-      key,
-      [time, command, result.outcome],
-    ]);
+  *saveKeys(): Iterable<Key> {
+    for (const [key, { time, command, result }] of this.keys)
+      yield [key, [time, command, result.outcome]];
   }
 
   restoreIds(done: Iterable<Done>): void {

@@ -1,8 +1,11 @@
-// Reads the JSON of a snapshot, whose outcomes may be too large to parse at once. Package 0.13 had no
-// budget for them.
+// Reads and writes the JSON of a snapshot. Its lists of outcomes are handled in pieces, because whole
+// copies of them would not fit in memory.
 
-import { toBytes, toText } from "./parts";
+import { join, toBytes, toText } from "./parts";
 
+const LISTS = ["done", "keys"];
+/** A list is written in pieces of this many items. */
+const PIECE_ITEMS = 256;
 /** A list is parsed in pieces that end after this many bytes. */
 const PIECE_BYTES = 256 << 10;
 /** Only a few numbers and flags precede the first list. */
@@ -47,7 +50,7 @@ export function parseSaved<Saved>(bytes: Uint8Array): [Saved, stateSize: number]
   const headBytes = Math.max(0, toText(bytes.subarray(0, HEAD_BYTES)).indexOf(',"done":['));
   const lists: Record<string, Iterable<unknown>> = {};
   let at = headBytes;
-  for (const name of ["done", "keys"]) {
+  for (const name of LISTS) {
     const opening = `,"${name}":[`;
     if (toText(bytes.subarray(at, at + opening.length)) !== opening) break;
     const [pieces, end] = split(bytes, at + opening.length);
@@ -57,4 +60,38 @@ export function parseSaved<Saved>(bytes: Uint8Array): [Saved, stateSize: number]
 
   const text = toText(bytes.subarray(0, headBytes)) + toText(bytes.subarray(at));
   return [{ ...JSON.parse(text), ...lists }, text.length - text.indexOf(',"state":')];
+}
+
+/** Yields the JSON of the items, without brackets. */
+function* piecesOf(items: Iterable<unknown>): Iterable<string> {
+  let piece: unknown[] = [];
+  for (const item of items) {
+    if (piece.length === PIECE_ITEMS) {
+      yield `${JSON.stringify(piece).slice(1, -1)},`;
+      piece = [];
+    }
+    piece.push(item);
+  }
+  yield JSON.stringify(piece).slice(1, -1);
+}
+
+/** Writes a snapshot, whose lists may be iterators. The user's state is JSON already. */
+export function writeSaved(saved: object, state: string | undefined): Uint8Array {
+  const pieces: Uint8Array[] = [];
+  const write = (text: string) => pieces.push(toBytes(text));
+  for (const [name, value] of Object.entries(saved)) {
+    if (value === undefined) continue;
+    write(`${pieces.length ? "," : "{"}"${name}":`);
+    if (LISTS.includes(name)) {
+      write("[");
+      for (const piece of piecesOf(value)) write(piece);
+      write("]");
+    } else {
+      write(JSON.stringify(value));
+    }
+  }
+
+  if (state) pieces.push(toBytes(',"state":'), toBytes(state));
+  write("}");
+  return join(pieces);
 }

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Replicated } from "@synodlab/synod";
 import { type Key, Memory } from "../../src/replicated/memory";
-import { toBytes } from "../../src/replicated/parts";
-import { parseSaved } from "../../src/replicated/saved";
+import { toBytes, toText } from "../../src/replicated/parts";
+import { parseSaved, writeSaved } from "../../src/replicated/saved";
 import { NODES, QUIET_MS, type Rig, scenario, verboseOn } from "./fixtures";
 
 const Verbose = verboseOn(Replicated);
@@ -102,7 +102,10 @@ scenario("a replica that lacks a result on its way is not believed", Verbose, as
 void test("new keys wait while the small results fill their budget", () => {
   const memory = new Memory();
   const outcome = "x".repeat(1000);
-  memory.restoreKeys(Array.from({ length: 16_000 }, (_, i): Key => [`${i}`, [0, "", outcome]]));
+  const keys = Array.from({ length: 30_000 }, (_, i): Key => [`${i}`, [0, "", outcome]]);
+  memory.restoreKeys(keys.slice(0, 35 * 600));
+  memory.checkRoom("new", 1000);
+  memory.restoreKeys(keys.slice(35 * 600));
   assert.throws(() => memory.checkRoom("new", 1000), /too many keys/);
   for (const key of [undefined, "0"]) memory.checkRoom(key, 1000);
   memory.checkRoom("new", 11 * 60_000);
@@ -121,17 +124,17 @@ void test("an hour of keyed calls with large results stays within the budget", (
   assert.ok(outcomes.reduce((sum, { length }) => sum + length, 0) < 13 * MB);
 
   memory.expire(2 * 3_600_000);
-  assert.deepEqual([memory.saveIds(), memory.saveKeys()], [[], []]);
+  assert.deepEqual([...memory.saveIds(), ...memory.saveKeys()], []);
 });
 
 void test("a snapshot marks a repeated call whose key is about to expire", () => {
   const memory = new Memory();
   const outcome = "x".repeat(2000);
   memory.add([1, 0], 0, outcome, { key: "k", time: 0, command: "" });
-  assert.deepEqual(memory.saveIds(), []);
+  assert.deepEqual([...memory.saveIds()], []);
   memory.expire(590_000);
   memory.repeat([2, 0], 590_000, "k");
-  assert.deepEqual(memory.saveIds(), [["2,0", [590_000, outcome]]]);
+  assert.deepEqual([...memory.saveIds()], [["2,0", [590_000, outcome]]]);
 });
 
 void test("a snapshot's lists are read in pieces, whatever their strings contain", () => {
@@ -141,5 +144,16 @@ void test("a snapshot's lists are read in pieces, whatever their strings contain
     const whole = { version: 2, time: 1, done, keys, state: { done: [], keys: [1] } };
     const [saved] = parseSaved<typeof whole>(toBytes(JSON.stringify(whole)));
     assert.deepEqual({ ...saved, done: [...saved.done], keys: [...saved.keys] }, whole);
+  }
+});
+
+void test("a snapshot that is written in pieces is ordinary JSON", () => {
+  for (const length of [0, 1, 256, 257, 600]) {
+    const done = Array.from({ length }, (_, i) => [`é${i}`, [i, '"]']]);
+    const head = { version: 1, exact: undefined, done, keys: [], ledger: { done: 1 } };
+    for (const state of [undefined, [null]]) {
+      const bytes = writeSaved({ ...head, done: done.values() }, JSON.stringify(state));
+      assert.equal(toText(bytes), JSON.stringify({ ...head, state }));
+    }
   }
 });
