@@ -90,12 +90,14 @@ scenario("results on their way outlast the budget and a restart", Verbose, async
   for (const node of NODES) assert.equal(spilledRows(rig, node), 0);
 });
 
-scenario("a replica that lacks a result on its way is not believed", Verbose, async (rig) => {
+scenario("a caller finds the one replica that has its result", Verbose, async (rig, p) => {
   await rig.group.propose(1);
   await loseBurst(rig, async () => {
+    await p.sleep(4000); // so that a restart replays nothing
     // A replica that has installed a snapshot lacks these rows, too.
     for (const node of [0, 1]) rig.object(node).database.exec("DELETE FROM synod_results");
-    rig.deploy(Verbose);
+    for (const node of [0, 1]) rig.object(node).evict();
+    p.network.latencyMs = (from, to) => ([from, to].includes("g/2") ? 100 : 5);
   });
 });
 
