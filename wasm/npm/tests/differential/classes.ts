@@ -82,7 +82,9 @@ export function program(random: Random, release: number, isAsync: boolean): stri
   const migrate = `for (const [key, value] of [...kv.list({ prefix: "b" })]) kv.put("c" + key, [value]);
     ${migration}
     kv.put("~release", ${release});`;
-  const alarm = unattended(random, "alarm", isAsync);
+  let alarm = unattended(random, "alarm", isAsync);
+  // If a handler rolls back the deletion of its alarm, workerd keeps that alarm, but never runs it.
+  if (alarm.includes("transaction")) alarm = alarm.replaceAll("deleteAlarm", "getAlarm");
   // If a handler deletes its alarm and throws, workerd passes off the next alarm as the retry.
   const alarmThrows = random.chance(0.1) && !alarm.includes("deleteAlarm");
   return `{ calls: [${calls.join(",\n")}], create() {
