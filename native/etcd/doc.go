@@ -135,8 +135,8 @@
 // streams, as HAProxy's do. etcd's Go client is redirected if its proxy has other nodes. A call
 // that requires a leader fails at once if there is none, or after 3 s if it was already waiting.
 // The waiting calls may use a sixth of the node's memory, and one connection half of that. Further
-// calls fail with "too many requests". Lease renewals are not held, and fail after at most 7 s, so
-// that they can resume at another node.
+// calls fail with "too many requests". Lease renewals are not held. As at any node, they fail after
+// about 4 s (base.LeaderWait), so that they can resume at another one.
 //
 // Both kinds of waiting end after two minutes, or earlier in these cases (see startup.go). Unless
 // the node has caught up, it logs the reason at the level info.

@@ -74,8 +74,8 @@
 //     exceed a quarter of the live heap and 32 MiB, the node moves its values together while it
 //     keeps serving, unless new values are filling the gaps. A snapshot, a backup or a long read
 //     delays that work. The history of a key with over 8,192 old versions stays in place.
-//   - Recent commands, which it keeps for its peers. After large writes, their buffers can take
-//     about 130 MiB, which [Node.Defragment] does not release.
+//   - Buffers for recent commands, for its links and for its log. After large writes in a cluster
+//     of three, they can take about 130 MiB, which [Node.Defragment] does not release.
 //   - The write that is being executed. With the default limits, it takes up to 64 MiB, besides the
 //     request, the data that it stores and its response.
 //   - The last 8,192 replies of each of 64 processes, including those that have ended, so that a

@@ -66,8 +66,8 @@
 // again.
 //
 // A restart takes about a second, plus the time to read the data twice. If the node is stopped
-// instead, it tries to write a snapshot. `synod serve` then exits with 1, unless the node has
-// recreated its directory.
+// instead, it tries to write a snapshot, and `synod serve` exits with 1 even if that succeeds. A
+// vanished directory gives the same exit code, unless the node has recreated it.
 package storage
 
 import (
