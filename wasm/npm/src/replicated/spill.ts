@@ -30,13 +30,18 @@ function toPrefix(time: number): string {
 
 export class Spill {
   private sweepAt = 0;
+  /**
+   * Results that had expired by then are not kept. The group's time stands still without commands,
+   * so each start would otherwise replay the log and store another copy of them.
+   */
+  private startedAt = Date.now();
 
   constructor(private store: Store) {}
 
   /** Stores an outcome until the group's time passes `until`. Returns the one that stands for it. */
   write(outcome: Outcome, until: number): Outcome {
     const name = `${toPrefix(until)}-${randomId()}`;
-    this.store.saveResult(name, toBytes(outcome));
+    if (until >= this.startedAt) this.store.saveResult(name, toBytes(outcome));
     return JSON.stringify({ ...GONE_ERROR, spilled: name });
   }
 
@@ -50,6 +55,6 @@ export class Spill {
   expire(now: number): void {
     if (now < this.sweepAt) return;
     this.sweepAt = now + SWEEP_MS;
-    this.store.deleteResultsBefore(toPrefix(now));
+    this.store.deleteResultsBefore(toPrefix(Math.max(now, this.startedAt)));
   }
 }

@@ -90,6 +90,37 @@ scenario("results on their way outlast the budget and a restart", Verbose, async
   for (const node of NODES) assert.equal(spilledRows(rig, node), 0);
 });
 
+/** Its state is too large to be saved after a few commands, so each start replays them. */
+class Bulky extends Replicated<number> {
+  static version = 1;
+  text = "x".repeat(MB);
+
+  apply(length: number): string {
+    return this.text.slice(0, length);
+  }
+
+  override query(): void {}
+
+  save(): string {
+    return this.text;
+  }
+
+  restore(text: string): void {
+    this.text = text;
+  }
+}
+
+scenario("a group that is only read keeps no expired results", Bulky, async (rig, p) => {
+  await rig.group.propose(1);
+  await p.sleep(QUIET_MS);
+  await Promise.all(Array.from({ length: BURST }, () => rig.group.propose(MB)));
+  assert.ok(spilledRows(rig, 0) > 0);
+
+  await p.sleep(2 * 60_000);
+  await rig.via(0).read();
+  assert.equal(spilledRows(rig, 0), 0);
+});
+
 scenario("a caller finds the one replica that has its result", Verbose, async (rig, p) => {
   await rig.group.propose(1);
   await loseBurst(rig, async () => {
