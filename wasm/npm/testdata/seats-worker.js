@@ -6,8 +6,7 @@ import { group, listen, replicate, stub } from "@synodlab/synod/replicated";
 
 const earlierTimer = setTimeout;
 const globals = () => [fetch, setTimeout, scheduler.wait, crypto.subtle.digest, WebSocket];
-const describeGlobals = () => globals().map(({ name, length }) => `${name}/${length}`);
-const earlierGlobals = describeGlobals();
+const earlierGlobals = globals();
 
 /** Returns a stream that ends long after the call would have been answered, as on a busy machine. */
 function slowStream() {
@@ -119,7 +118,7 @@ async function bystand(env) {
     const [socket] = Object.values(new WebSocketPair());
     if (!(socket instanceof WebSocket) || socket.constructor !== WebSocket)
       return "a foreign socket";
-    if (`${describeGlobals()}` !== `${earlierGlobals}`) return "a global has changed";
+    if (globals().some((value, i) => value !== earlierGlobals[i])) return "a global has changed";
   }
   await call;
   return "unnoticed";

@@ -1,8 +1,8 @@
 // Makes some of the runtime's functions act differently for the code of a call, also after an `await`.
 //
-// Each of them is replaced with a proxy that checks who is calling it, and otherwise is the function
-// itself. The property stays an ordinary one, because libraries for mocks cannot replace an accessor.
-// The proxy is never removed, because a callback may still run long after its call has failed.
+// While calls may be running, each of those properties is an accessor. It yields a stand-in inside a
+// call, and the very same function as before outside one. Afterwards it is an ordinary property
+// again, because libraries for mocks cannot replace an accessor.
 
 import { refuse, SENDING, USE_LISTEN } from "./confine";
 import { currentInvocation } from "./invocation";
@@ -46,13 +46,19 @@ const WORK: Record<string, (string | symbol)[]> = {
 /** workerd settles these classes' promises at once, so no section keeps their results back. */
 const UNGATED = ["SubtleCrypto", "Blob"];
 
-/** A proxy has itself under this key. It also serves the calls of another copy of the package. */
-const GUARD = Symbol.for("synod.guard");
+/** The key of a getter's `Accessor`. That also serves the calls of another copy of the package. */
+const ACCESSOR = Symbol.for("synod.accessor");
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 type Work = [prototype: object, name: string | symbol, isGated: boolean];
 
-let guards: Guard[] | undefined;
+/** An accessor of ours. Its last user removes it. */
+interface Accessor {
+  users: number;
+  remove(): void;
+}
+
+let properties: Property[] | undefined;
 
 export function listWork(): Work[] {
   return Object.entries(WORK).flatMap(([className, names]) => {
@@ -73,51 +79,65 @@ export function watched(real: Method, watch: (work: Promise<unknown>) => unknown
   };
 }
 
-/** Keeps a proxy in one property, whatever function other code puts there. */
-class Guard {
-  private proxies = new WeakMap<Method, Method>();
-  /** The latest proxy. Comparing with it is faster than reading a property through it. */
-  private latest: Method | undefined;
+/** A property whose function acts differently in a call, whatever function other code puts there. */
+class Property {
+  private standIns = new WeakMap<Method, Method>();
 
   constructor(
     private findOwner: () => object,
     private name: string | symbol,
-    /** Returns the function that a call gets in place of the real one. */
+    /** Returns the function that a call runs in place of the real one. */
     private forCalls: (real: Method) => Method,
     private onFailure?: () => void,
   ) {}
 
-  install(): void {
+  /** Returns the property's accessor, which is added if necessary, unless that is impossible. */
+  guard(): Accessor | undefined {
     const { name } = this;
-    const owner = this.findOwner();
-    const real: unknown = Reflect.get(owner, name);
-    if (real === this.latest || !needsProxy(real)) return;
+    const holder = holderOf(this.findOwner(), name);
+    if (!holder) return undefined;
+    const original = Object.getOwnPropertyDescriptor(holder, name)!;
+    if (original.get && ACCESSOR in original.get) return original.get[ACCESSOR] as Accessor;
 
-    const holder = holderOf(owner, name) ?? owner;
-    const get = Object.getOwnPropertyDescriptor(holder, name)?.get;
-    const toProxy = (value: unknown) => (needsProxy(value) ? this.proxyFor(value) : value);
-    // Other code's accessor may yield another function each time, so it has to stay.
-    const property = get ? { get: () => toProxy(get.call(owner)) } : { value: toProxy(real) };
-    if (!Reflect.defineProperty(holder, name, property)) this.onFailure?.();
+    const choose = (value: unknown) =>
+      currentInvocation() && typeof value === "function"
+        ? this.standInFor(value as Method)
+        : value;
+    function get(this: unknown): unknown {
+      return choose(original.get ? original.get.call(this) : original.value);
+    }
+    // An assignment leaves this accessor as it is, for code that has saved it and will put it back.
+    function set(this: object | undefined, value: unknown): void {
+      const enumerable = original.enumerable || this !== holder;
+      const property = { value, enumerable, writable: true, configurable: true };
+      Object.defineProperty(this ?? globalThis, name, property);
+    }
+    function remove(): void {
+      const isInPlace = Object.getOwnPropertyDescriptor(holder, name)?.get === get;
+      if (isInPlace) Reflect.defineProperty(holder!, name, original);
+    }
+
+    const accessor = { users: 0, remove };
+    Reflect.set(get, ACCESSOR, accessor);
+    if (Reflect.defineProperty(holder, name, original.writable ? { get, set } : { get }))
+      return accessor;
+    this.onFailure?.();
+    return undefined;
   }
 
-  private proxyFor(real: Method): Method {
-    const known = this.proxies.get(real);
+  /** A library may keep the stand-in, so outside calls it acts as the real function. */
+  private standInFor(real: Method): Method {
+    const known = this.standIns.get(real);
     if (known) return known;
 
     const replacement = this.forCalls(real);
     const current = () => (currentInvocation() ? replacement : real);
-    const proxy: Method = new Proxy(real, {
+    const standIn: Method = new Proxy(real, {
       apply: (_, self, args) => Reflect.apply(current(), self, args),
-      construct: (_, args, as) => Reflect.construct(current(), args, as === proxy ? real : as),
-      get: (_, key, receiver) => (key === GUARD ? proxy : Reflect.get(real, key, receiver)),
+      construct: (_, args, as) => Reflect.construct(current(), args, as === standIn ? real : as),
     });
-    this.proxies.set(real, proxy);
-    this.latest = proxy;
-    // This keeps `socket.constructor === WebSocket` true.
-    if (real.prototype?.constructor === real)
-      Reflect.defineProperty(real.prototype, "constructor", { value: proxy });
-    return proxy;
+    this.standIns.set(real, standIn);
+    return standIn;
   }
 }
 
@@ -127,12 +147,8 @@ function holderOf(object: object | null, name: string | symbol): object | null {
   return holderOf(Object.getPrototypeOf(object), name);
 }
 
-function needsProxy(value: unknown): value is Method {
-  return typeof value === "function" && Reflect.get(value, GUARD) !== value;
-}
-
 /** A frozen prototype is no error, because untracked work can still be awaited. */
-function tracked([prototype, name, isGated]: Work): Guard {
+function tracked([prototype, name, isGated]: Work): Property {
   function track(work: Promise<unknown>): Promise<unknown> {
     const invocation = currentInvocation();
     if (invocation && isGated) return invocation.track(work);
@@ -140,10 +156,10 @@ function tracked([prototype, name, isGated]: Work): Guard {
     return work;
   }
   const forCalls = (real: Method) => watched(real, track);
-  return new Guard(() => prototype, name, forCalls);
+  return new Property(() => prototype, name, forCalls);
 }
 
-function refused([path, remedy]: [string, string]): Guard {
+function refused([path, remedy]: [string, string]): Property {
   const names = path.split(".");
   const name = names.pop()!;
   const findOwner = () =>
@@ -156,11 +172,44 @@ function refused([path, remedy]: [string, string]): Guard {
       `a global ${path} that is not configurable`,
       "redefine it with configurable: true, or assign to it",
     );
-  return new Guard(findOwner, name, () => refuseUse, onFailure);
+  return new Property(findOwner, name, () => refuseUse, onFailure);
 }
 
-/** Is needed before each call, because other code may have replaced a function. */
-export function guardGlobals(): void {
-  guards ??= [...Object.entries(REFUSED).map(refused), ...listWork().map(tracked)];
-  for (const guard of guards) guard.install();
+function release(accessors: Accessor[]): void {
+  for (const accessor of accessors) {
+    accessor.users--;
+    if (!accessor.users) accessor.remove();
+  }
+}
+
+/** Guards the globals during a batch of calls. Doing that for each call would take too long. */
+export class Guards {
+  private accessors: Accessor[] = [];
+  private isComplete = false;
+
+  /** Is needed at the start of each call, which fails if a global cannot be guarded. */
+  install(): void {
+    if (this.isComplete) return;
+    properties ??= [...Object.entries(REFUSED).map(refused), ...listWork().map(tracked)];
+    for (const property of properties) {
+      const accessor = property.guard();
+      if (!accessor) continue;
+      accessor.users++;
+      this.accessors.push(accessor);
+    }
+    this.isComplete = true;
+  }
+
+  /** Lets the guards outlast the batch. */
+  async keepUntil(end: Promise<void>): Promise<void> {
+    const accessors = [...this.accessors];
+    for (const accessor of accessors) accessor.users++;
+    await end;
+    release(accessors);
+  }
+
+  remove(): void {
+    release(this.accessors.splice(0));
+    this.isComplete = false;
+  }
 }

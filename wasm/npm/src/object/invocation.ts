@@ -54,6 +54,10 @@ export function currentInvocation(): Invocation | undefined {
   return currentSection()?.invocation;
 }
 
+function nextTask(): Promise<void> {
+  return new Promise((resume) => setTimeout(resume, 0));
+}
+
 function stuck(): TypeError {
   return new TypeError(
     "a replicated class cannot use a promise that stays pending, because calls run one at a time: " +
@@ -87,6 +91,17 @@ export class Invocation {
     for (const { resume } of this.waiters.splice(0)) resume();
     if (this.failure) throw this.failure.error;
     return result;
+  }
+
+  /** Waits for the work that a failure has left unfinished, which may never end. */
+  async awaitRemainingWork(): Promise<void> {
+    await nextTask();
+    while (this.pending) {
+      await new Promise<void>((resume) => {
+        this.onProgress = resume;
+      });
+      await nextTask();
+    }
   }
 
   /** Fails the call, whatever the method does next. */
@@ -171,7 +186,7 @@ export class Invocation {
     const { waiters } = this;
     const deadline = Date.now() + MAX_DURATION_MS;
     for (let tasks = 0; ; tasks++) {
-      await new Promise((resume) => setTimeout(resume, 0));
+      await nextTask();
       if (this.failure || (!this.pending && !waiters.length)) return;
       if (tasks > MAX_TASKS || Date.now() > deadline) return this.fail(stuck());
 

@@ -12,6 +12,7 @@ import type { Machine } from "../replicated/machine";
 import { toBytes } from "../replicated/parts";
 import { Answers } from "./answers";
 import { type Effect, FORMAT_VERSION, toCommands } from "./format";
+import { Guards } from "./globals";
 import type { Queue, Request } from "./queue";
 import { type Program, Runner } from "./runner";
 import type { Table } from "./table";
@@ -52,6 +53,7 @@ export class Pipeline {
   /** A batch has started, and has not ended yet. It may span several turns. */
   isRunning = false;
   private runner: Runner | undefined;
+  private guards = new Guards();
   /** The effects by the IDs of their calls, in order, and the idempotency keys among them. */
   private pending = new Map<string, Pending>();
   private keys = new Set<string | undefined>();
@@ -140,13 +142,17 @@ export class Pipeline {
     this.changes = this.table.changes + writers.length;
 
     this.isRunning = true;
-    while (this.held.length < BATCH_ENTRIES) {
-      const request = queue.next(hasRun);
-      if (!request) break;
-      if (hasRun(request.id)) continue;
+    try {
+      while (this.held.length < BATCH_ENTRIES) {
+        const request = queue.next(hasRun);
+        if (!request) break;
+        if (hasRun(request.id)) continue;
 
-      await this.run(request, machine, outlet);
-      if (isTimeUp()) break;
+        await this.run(request, machine, outlet);
+        if (isTimeUp()) break;
+      }
+    } finally {
+      this.guards.remove();
     }
     this.isRunning = false;
 
@@ -173,7 +179,7 @@ export class Pipeline {
       return;
     }
 
-    this.runner ??= new Runner(this.program, this.table);
+    this.runner ??= new Runner(this.program, this.table, this.guards);
     const { runner } = this;
     const effect = await (action ? runner.ring() : runner.call(...(command as Call), hasKey));
     // A snapshot may have replaced the state in the meantime.

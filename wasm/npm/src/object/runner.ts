@@ -15,7 +15,7 @@ import {
   MAX_WRITE_BYTES,
   type Write,
 } from "./format";
-import { guardGlobals } from "./globals";
+import type { Guards } from "./globals";
 import { handleRequest, type PlainRequest } from "./http";
 import { type Bindings, Invocation } from "./invocation";
 import { type Class, isCallable, missingMethod } from "./methods";
@@ -71,6 +71,7 @@ export class Runner {
   constructor(
     private program: Program,
     private table: Table,
+    private guards: Guards,
   ) {
     this.draft = new Draft(table, (error) => {
       program.reportLateUse(error);
@@ -157,6 +158,8 @@ export class Runner {
       if (draft.bytes > bytes) checkLimit("the state", draft.bytes, MAX_STATE_BYTES);
       return { writes, outcome, thrown };
     } catch (error) {
+      // The method may still be running, and must not send anything for a call that was undone.
+      void this.guards.keepUntil(invocation.awaitRemainingWork());
       rollBack();
       this.instance = undefined; // its fields may hold what was undone
       return { writes: [], outcome: failure(error), thrown: { error, isUnexpected: true } };
@@ -168,7 +171,7 @@ export class Runner {
 
   /** Is the part of a run that belongs to the invocation. It rejects if the constructor throws. */
   private async attempt(invocation: Invocation, work: () => unknown) {
-    guardGlobals();
+    this.guards.install();
     if (!this.instance) {
       this.instance = this.construct();
       await invocation.nextTurn(); // after the constructor's blockConcurrencyWhile

@@ -11,7 +11,7 @@ const LATE =
   /^TypeError: a replicated class cannot use its storage after the method has returned/;
 const STUCK = /^TypeError: a replicated class cannot use a promise that stays pending/;
 
-/** Returns a timer that a call can use, if it is taken before the first one. */
+/** Returns a timer that a call can use, because it was taken outside. */
 function takeTimer(): (ms: number) => Promise<void> {
   const timer = setTimeout;
   return (ms) => new Promise((resume) => timer(resume, ms));

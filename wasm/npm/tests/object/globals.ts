@@ -4,67 +4,103 @@ import assert from "node:assert/strict";
 import { mock } from "node:test";
 import type { Platform } from "../../src/testing/platform";
 import { scenario } from "../replicated/fixtures";
-import { client, roles, via } from "./fixtures";
-import { run, SCRIPTED, Scripted } from "./scripted";
+import { run, SCRIPTED } from "./scripted";
 
 function assertFetchIsRefused(platform: Platform): Promise<void> {
   const call = run(platform, () => fetch("data:,"));
   return assert.rejects(call, /cannot use fetch/);
 }
 
-/** Describes some guarded properties, and their functions. */
-function describeGlobals(): object[] {
-  const properties: [object, string][] = [
-    [globalThis, "fetch"],
-    [globalThis, "setTimeout"],
-    [SubtleCrypto.prototype, "digest"],
-    [Request.prototype, "text"],
-  ];
-  return properties.map(([owner, key]) => {
-    const { value, ...attributes } = Object.getOwnPropertyDescriptor(owner, key)!;
-    return { ...attributes, name: value.name, length: value.length };
+const PROPERTIES: [object, string][] = [
+  [globalThis, "fetch"],
+  [globalThis, "setTimeout"],
+  [SubtleCrypto.prototype, "digest"],
+  [Request.prototype, "text"],
+];
+const values = () => PROPERTIES.map(([owner, key]) => Reflect.get(owner, key));
+const descriptors = () =>
+  PROPERTIES.map(([owner, key]) => Object.getOwnPropertyDescriptor(owner, key));
+
+/** Runs `work` outside a call, while one is waiting for it. */
+async function duringCall(p: Platform, work: () => unknown): Promise<void> {
+  let resume: ((value: unknown) => void) | undefined;
+  const call = run(p, async () => {
+    await new Promise((resolve) => {
+      resume = resolve;
+    });
   });
+  while (!resume) await p.sleep(10);
+  await work();
+  resume(undefined);
+  await call;
 }
 
-scenario("code outside a call notices nothing while it waits", SCRIPTED, async (rig, p) => {
-  const before = describeGlobals();
-  const timer = setTimeout;
-  let kept: typeof setTimeout | undefined;
-  await client(p).total();
-  const [leader] = await roles(rig);
-  Scripted.script = async () => {
-    kept = setTimeout;
-    await new Promise((resume) => timer(resume, 500));
-  };
-  const call = via<Scripted>(p, leader).run();
+scenario("outside code gets the same functions, also during a call", SCRIPTED, async (_, p) => {
+  const [earlierValues, earlierDescriptors] = [values(), descriptors()];
+  await duringCall(p, () => {
+    assert.deepEqual(values(), earlierValues);
+    assert.equal(Object.assign(new Request("http://a"), { text: "own" }).text, "own");
+  });
+  assert.deepEqual(descriptors(), earlierDescriptors);
+});
 
-  await p.sleep(250);
-  assert.deepEqual(describeGlobals(), before);
-  assert.equal(kept, setTimeout);
-  await new Promise((resume) => kept!(resume, 1));
-  await call;
+scenario("a function that a call has kept works only outside calls", SCRIPTED, async (_, p) => {
+  let kept = setTimeout;
+  await run(p, () => {
+    kept = setTimeout;
+  });
+  await new Promise((resume) => kept(resume, 1));
+  await assert.rejects(
+    run(p, () => kept(() => {})),
+    /cannot use setTimeout/,
+  );
 });
 
 scenario("a mock works outside calls, and is refused in them", SCRIPTED, async (_, p) => {
-  await client(p).total();
-  const guarded = fetch;
+  const original = fetch;
   for (let i = 0; i < 2; i++) {
     const mocked = mock.method(globalThis, "fetch", () => "mocked");
     await assertFetchIsRefused(p);
+    assert.equal(fetch, mocked);
     assert.deepEqual([fetch("data:,"), mocked.mock.callCount()], ["mocked", 1]);
-    assert.equal(Object(fetch).mock, mocked.mock);
 
     mocked.mock.restore();
     await assertFetchIsRefused(p);
-    assert.equal(fetch, guarded);
+    assert.equal(fetch, original);
   }
 });
 
-scenario("a global that is restored after the first call is guarded", SCRIPTED, async (_, p) => {
-  const mocked = mock.method(globalThis, "fetch");
+scenario("a global can be replaced and restored during a call", SCRIPTED, async (_, p) => {
+  const original = fetch;
+  const replacement = async () => new Response();
+  let saved: PropertyDescriptor = {};
+  await duringCall(p, () => {
+    saved = Object.getOwnPropertyDescriptor(globalThis, "fetch")!;
+    globalThis.fetch = replacement;
+  });
   await assertFetchIsRefused(p);
-  mocked.mock.restore();
+  assert.equal(fetch, replacement);
+
+  Object.defineProperty(globalThis, "fetch", saved);
   await assertFetchIsRefused(p);
+  assert.equal(fetch, original);
+});
+
+scenario("a failed call stays guarded until its work has ended", SCRIPTED, async (_, p) => {
+  const before = descriptors();
+  const timer = setTimeout;
+  let error: unknown;
+  const call = run(p, async () => {
+    await new Promise((resume) => timer(resume, 5000));
+    crypto.subtle
+      .digest("SHA-256", new Uint8Array())
+      .then(() => fetch("data:,"))
+      .catch((thrown) => (error = thrown));
+  });
+  await assert.rejects(call, /a promise that stays pending/);
+  await p.sleep(5000);
+  assert.match(String(error), /cannot use fetch/);
+  assert.deepEqual(descriptors(), before);
 });
 
 scenario("a library's accessor keeps choosing the global", SCRIPTED, async (_, p) => {
