@@ -70,3 +70,14 @@ func TestDoubtAcrossOneBrokenLinkDoesNotExplainALaterElection(t *testing.T) {
 		})
 	}
 }
+
+func TestSilenceEndsWithAMessageThatWasNotSampled(t *testing.T) {
+	c := hiccup()
+	c.now = c.now.Add(80 * time.Millisecond)
+	c.record(2, "note", `,"to":"1","note":"trusts"`)
+	c.now = c.now.Add(200 * time.Millisecond)
+	c.elect(2)
+	c.silent[1] = false
+	c.run(5 * time.Second)
+	require.Contains(t, c.accountText(), "which had been silent for 0.3 s")
+}

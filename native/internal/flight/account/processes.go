@@ -30,6 +30,7 @@ type node struct {
 	// deliveries holds the messages from each peer, in the order of their times.
 	deliveries map[uint8][]*events.Event
 	suspects   map[uint8][]*events.Event // the same for its notes that it suspects each peer
+	trusts     map[uint8][]*events.Event // the same for its notes that it hears each peer again
 
 	watched spans // the recording has the node's heartbeats, so it would have those of a peer
 	covered spans // the recording shows whether the node is running; this includes its idle time
@@ -71,14 +72,22 @@ type process struct {
 }
 
 func readNode(r Recording) *node {
-	n := &node{Recording: r, deliveries: map[uint8][]*events.Event{}, suspects: map[uint8][]*events.Event{}}
+	n := &node{
+		Recording:  r,
+		deliveries: map[uint8][]*events.Event{},
+		suspects:   map[uint8][]*events.Event{},
+		trusts:     map[uint8][]*events.Event{},
+	}
 	first := 0
 	for i := range r.Events {
 		e := &r.Events[i]
-		if e.Kind == trace.Deliver {
+		switch {
+		case e.Kind == trace.Deliver:
 			n.deliveries[e.Peer] = append(n.deliveries[e.Peer], e)
-		} else if r.Note(e) == trace.Suspects {
+		case r.Note(e) == trace.Suspects:
 			n.suspects[e.Peer] = append(n.suspects[e.Peer], e)
+		case r.Note(e) == trace.Trusts:
+			n.trusts[e.Peer] = append(n.trusts[e.Peer], e)
 		}
 		if i+1 == len(r.Events) || r.BeginsProcess(&r.Events[i+1]) {
 			n.processes = append(n.processes, n.readProcess(r.Events[first:i+1]))

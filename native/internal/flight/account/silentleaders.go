@@ -74,7 +74,8 @@ func (h *History) doubtedSilence(old *term, campaign Time) (s span, doubters []u
 
 	// With one broken link, the other followers still hear the leader. After a hiccup, all of them do.
 	s.from = max(s.from, h.lastHeard(old.leader(), s.to))
-	s.to = min(campaign, h.firstHeard(old.leader(), span{s.to, forever}, anyMessage))
+	later := span{s.to, forever}
+	s.to = min(campaign, h.firstHeard(old.leader(), later, anyMessage), h.firstTrusted(old.leader(), later))
 	if s.length() < minDoubt || campaign-s.to > maxCampaignDelay {
 		return span{}, nil
 	}
@@ -92,6 +93,18 @@ func (h *History) doubtedSilence(old *term, campaign Time) (s span, doubters []u
 		return span{}, nil
 	}
 	return s, doubters
+}
+
+// firstTrusted returns when any node first noted during a span that it hears a peer again, or forever.
+// A busy node records only a sample of the messages, so that note may be the only sign of one.
+func (h *History) firstTrusted(peer uint8, s span) Time {
+	first := forever
+	for _, n := range h.nodes {
+		if notes := eventsWithin(n.trusts[peer], s); len(notes) > 0 {
+			first = min(first, notes[0].At)
+		}
+	}
+	return first
 }
 
 // isGivenUp reports whether the followers have lost a term's leader for good by the given time.
