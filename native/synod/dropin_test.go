@@ -77,7 +77,7 @@ func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 		c.start(1, append(c.tlsFlags("node-1"), "--peers", "1="+c.addrs[0].peer, "--name", "first",
 			"--client-listen", "unix://"+socket+",http://"+plain, "--enable-pprof",
 			"--listen-metrics-urls", "http://"+metrics, "--log-format", "json",
-			"--log-level", "info", "--quota-backend-bytes", "8GB")...)
+			"--log-level", "info", "--quota-backend-bytes", "200MB")...)
 		for _, endpoint := range []string{"unix://" + socket, "http://" + plain} {
 			client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint},
 				Logger: zap.NewNop()})
@@ -88,7 +88,7 @@ func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 		members, err := c.client(1).MemberList(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, "first", members.Members[0].Name)
-		require.Contains(t, get(metrics, "/metrics"), "etcd_server_quota_backend_bytes 8e+09")
+		require.Contains(t, get(metrics, "/metrics"), "etcd_server_quota_backend_bytes 2e+08")
 		c.eventually("/livez", func() bool { return strings.HasPrefix(get(metrics, "/livez"), "ok") })
 		require.Contains(t, get(metrics, "/v3/kv/range"), "404")
 		require.Contains(t, get(metrics, "/debug/pprof/"), "404")
