@@ -41,7 +41,7 @@ func burstRegressionScripts() []Regression {
 		{
 			Name:       "burst-at-one-small-disk",
 			nodeCount:  1,
-			script:     burstAtSmallDisks,
+			script:     burstAtOneSmallDisk,
 			adjustPlan: wideWindow,
 		},
 		{
@@ -69,6 +69,15 @@ func burstRegressionScripts() []Regression {
 			adjustPlan: wideWindow,
 		},
 	}
+}
+
+// burstAtOneSmallDisk delays the execution, so that the whole burst is waiting before any of it counts
+// as stored.
+func burstAtOneSmallDisk(s *scriptRunner) {
+	machines := s.nonRetiredMachines()
+	s.shrinkDisks(machines)
+	s.stallStateMachine(machines[0].process, 400*time.Millisecond)
+	s.fillAndEmptyDisks()
 }
 
 func burstAtSmallDisks(s *scriptRunner) {

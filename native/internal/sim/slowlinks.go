@@ -274,11 +274,14 @@ func (s *scriptRunner) loseOnePacketIn(count int, id paxos.NodeID) {
 	}
 }
 
+// loseLeadersPackets requires that the leader hands over. Until then, no request waits at a follower,
+// whose watchdog might otherwise replace the leader first.
 func loseLeadersPackets(s *scriptRunner) {
-	s.keepProbing(1, 2, 3)
+	s.keepProbing(1)
 	s.losePackets(1)
 	s.runUntil(time.Minute, func() bool { return s.leader() != nil && s.leader().ID() != 1 })
 	s.requireFastLeader(2, 3)
+	s.keepProbing(2, 3)
 	s.requireSameLeader(scriptStepTimeout)
 }
 
