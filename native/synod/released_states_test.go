@@ -50,12 +50,13 @@ func TestFullStoreAtLevelZeroFinishesItsCompactionWhileAVoterIsDown(t *testing.T
 	c.start(1)
 	c.start(2)
 
-	// Nobody has to compact again, or to disarm an alarm.
-	value := strings.Repeat("v", 100<<10)
-	put(t, c.client(1), "new", value)
+	// Nobody has to compact again. An earlier write would wait for only one election timeout.
+	c.awaitRange(1, "kept")
 	c.eventually("the deleted values to be freed", func() bool {
 		return c.metric(1, "synod_store_versions") < 30_000
 	})
+	value := strings.Repeat("v", 100<<10)
+	put(t, c.client(1), "new", value)
 
 	c.start(3)
 	for n := 1; n <= clusterSize; n++ {
