@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -77,4 +78,33 @@ func TestEtcdSizeMetricsReachTheQuotaWhenWritesStop(t *testing.T) {
 	quota := metricOf(t, n, "etcd_server_quota_backend_bytes")
 	require.InEpsilon(t, quota, metricOf(t, n, "etcd_mvcc_db_total_size_in_bytes"), 0.05)
 	require.InEpsilon(t, quota, metricOf(t, n, "etcd_mvcc_db_total_size_in_use_in_bytes"), 0.05)
+}
+
+func TestWriteWaitsForACompactionInsteadOfRaisingAnAlarm(t *testing.T) {
+	t.Parallel()
+	const quota = 1 << 20
+	c := newCluster(t, 1, func(c *Config) {
+		c.QuotaBytes = quota
+		c.Limits = DefaultLimits()
+		c.SegmentBytes = 0
+		c.Election = time.Minute // bounds the wait
+	})
+	c.start(1)
+	n := c.nodes[1]
+	c.eventually("the node to catch up", n.engine.CaughtUp)
+
+	// A compaction needs several rounds of commands to free this many versions.
+	var puts kv.Txn
+	for i := range 100 {
+		puts.Success = append(puts.Success, putOfSize(fmt.Sprint(i), 1))
+	}
+	var last kv.Response
+	for range quota * 8 / 10 / (100 * versionOverheadBytes) {
+		last = doRequest(t, n, kv.Request{Op: kv.OpTxn, Txn: &puts})
+		require.Equal(t, kv.OK, last.Code)
+	}
+
+	doRequest(t, n, kv.Request{Op: kv.OpCompact, Revision: last.Revision})
+	require.Equal(t, kv.OK, doRequest(t, n, putOfSize("large", quota*8/10)).Code)
+	require.Zero(t, n.Stats().Alarms)
 }
