@@ -50,7 +50,8 @@ func TestFullStoreAtLevelZeroFinishesItsCompactionWhileAVoterIsDown(t *testing.T
 	c.start(1)
 	c.start(2)
 
-	// Nobody has to compact again. An earlier write would wait for only one election timeout.
+	// Nobody has to compact again. The test writes afterwards, because a write waits for the
+	// compaction for only one election timeout, and then raises an alarm.
 	c.awaitRange(1, "kept")
 	c.eventually("the deleted values to be freed", func() bool {
 		return c.metric(1, "synod_store_versions") < 30_000
