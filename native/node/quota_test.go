@@ -80,20 +80,19 @@ func TestEtcdSizeMetricsReachTheQuotaWhenWritesStop(t *testing.T) {
 	require.InEpsilon(t, quota, metricOf(t, n, "etcd_mvcc_db_total_size_in_use_in_bytes"), 0.05)
 }
 
-func TestWriteWaitsForACompactionInsteadOfRaisingAnAlarm(t *testing.T) {
-	t.Parallel()
-	const quota = 1 << 20
+// startLongCompaction starts a node, fills 80% of its quota with history, and compacts all of that.
+// The compaction needs many rounds of commands to free so many versions.
+func startLongCompaction(t *testing.T, quota int, election time.Duration) (*cluster, *Node) {
 	c := newCluster(t, 1, func(c *Config) {
-		c.QuotaBytes = quota
+		c.QuotaBytes = int64(quota)
 		c.Limits = DefaultLimits()
 		c.SegmentBytes = 0
-		c.Election = time.Minute // bounds the wait
+		c.Election = election
 	})
 	c.start(1)
 	n := c.nodes[1]
 	c.eventually("the node to catch up", n.engine.CaughtUp)
 
-	// A compaction needs several rounds of commands to free this many versions.
 	var puts kv.Txn
 	for i := range 100 {
 		puts.Success = append(puts.Success, putOfSize(fmt.Sprint(i), 1))
@@ -105,6 +104,32 @@ func TestWriteWaitsForACompactionInsteadOfRaisingAnAlarm(t *testing.T) {
 	}
 
 	doRequest(t, n, kv.Request{Op: kv.OpCompact, Revision: last.Revision})
+	return c, n
+}
+
+func TestWriteWaitsForACompactionInsteadOfRaisingAnAlarm(t *testing.T) {
+	t.Parallel()
+	const quota = 1 << 20
+	_, n := startLongCompaction(t, quota, time.Minute)
 	require.Equal(t, kv.OK, doRequest(t, n, putOfSize("large", quota*8/10)).Code)
 	require.Zero(t, n.Stats().Alarms)
+}
+
+func TestWriteThatACompactionOutlastsRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
+	const quota = 16 << 20
+	c, n := startLongCompaction(t, quota, 10*time.Millisecond)
+
+	// A command that keeps this much of a stored value fits only at the end of the compaction.
+	command := kv.AppendRequest(nil, new(putOfSize("large", 1)))
+	c.eventually("the write to fit", func() bool {
+		refusal, err := n.refuseIfNoSpace(t.Context(), command, quota*9/10)
+		return err == nil && refusal == nil
+	})
+	require.Zero(t, n.Stats().Alarms)
+
+	c.eventually("a write that never fits to raise the alarm", func() bool {
+		refusal, _ := n.refuseIfNoSpace(t.Context(), command, quota*2)
+		return refusal != nil && n.Stats().Alarms.NoSpace != 0
+	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
@@ -32,15 +31,14 @@ func (n *Node) reclaimSpace() {
 }
 
 // awaitFreedSpace delays a write that exceeds the quota for up to an election timeout, while a
-// compaction is still freeing space. The alarm that the write would raise may need an operator. It
-// returns the store's statistics afterwards.
-func (n *Node) awaitFreedSpace(ctx context.Context, added int64) kv.Stats {
+// compaction is still freeing space. It returns the store's summary afterwards.
+func (n *Node) awaitFreedSpace(ctx context.Context, added int64) *storeSummary {
 	const pause = 10 * time.Millisecond
 	for waited := time.Duration(0); ; waited += pause {
 		state := n.machine.latestSummary.Load()
 		mayHelp := state.compactionInProgress && !n.quotaAllows(&state.stats, added)
 		if !mayHelp || waited >= n.cfg.Election || n.engine.Wait(ctx, nil, pause) != base.ErrTimeout {
-			return state.stats
+			return state
 		}
 	}
 }

@@ -67,14 +67,19 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		s = n.Stats() // refresh, because the read may have waited for a compaction
 	}
 
-	if !n.quotaAllows(&s, added) {
-		s = n.awaitFreedSpace(ctx, added)
+	if n.quotaAllows(&s, added) {
+		return nil, nil
 	}
-	if !n.quotaAllows(&s, added) {
-		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
-		return kv.AppendResponse(nil, &refusal), nil
+
+	state := n.awaitFreedSpace(ctx, added)
+	if n.quotaAllows(&state.stats, added) {
+		return nil, nil
 	}
-	return nil, nil
+	// An alarm may need an operator, so it waits until the compaction has freed all that it can.
+	if !state.compactionInProgress {
+		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&state.stats))
+	}
+	return kv.AppendResponse(nil, &refusal), nil
 }
 
 // refuseCommandIfItAddsData returns a NoSpace response if the command may add data, and nil

@@ -51,7 +51,7 @@ func TestFullStoreAtLevelZeroFinishesItsCompactionWhileAVoterIsDown(t *testing.T
 	c.start(2)
 
 	// Nobody has to compact again. The test writes afterwards, because a write waits for the
-	// compaction for only one election timeout, and then raises an alarm.
+	// compaction for only one election timeout, and is then refused.
 	c.awaitRange(1, "kept")
 	c.eventually("the deleted values to be freed", func() bool {
 		return c.metric(1, "synod_store_versions") < 30_000
