@@ -121,7 +121,13 @@ async function bystand(env) {
     if (globals().some((value, i) => value !== earlierGlobals[i])) return "a global has changed";
   }
   await call;
-  return "unnoticed";
+  const isAccessor = ([owner, name]) => Object.getOwnPropertyDescriptor(owner, name)?.get;
+  const hidden = [
+    [globalThis, "fetch"],
+    [scheduler, "wait"],
+    [crypto.subtle, "digest"],
+  ];
+  return hidden.some(isAccessor) ? "a guard has stayed" : "unnoticed";
 }
 
 const UPGRADE = { headers: { Upgrade: "websocket" } };

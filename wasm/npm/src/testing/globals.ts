@@ -133,8 +133,8 @@ export function replaceGlobals(network: Network, random: Random, logs: string[])
   }
   const log = (...parts: unknown[]) => logs.push(format(...parts));
   const hold = (work: Promise<unknown>) => (currentInvocation() ? scheduler.hold(work) : work);
-  for (const [prototype, name] of listWork())
-    replace(prototype, { [name]: watched(Reflect.get(prototype, name), hold) });
+  for (const [owner, name] of listWork())
+    replace(owner, { [name]: watched(Reflect.get(owner, name), hold) });
   replace(globalThis, { ...virtualTime(scheduler), WebSocketPair, WebSocketRequestResponsePair });
   // A call's guards on these go with the run.
   replace(globalThis, { ...STAND_INS, fetch, setInterval });

@@ -14,7 +14,7 @@ function assertFetchIsRefused(platform: Platform): Promise<void> {
 const PROPERTIES: [object, string][] = [
   [globalThis, "fetch"],
   [globalThis, "setTimeout"],
-  [SubtleCrypto.prototype, "digest"],
+  [crypto.subtle, "digest"],
   [Request.prototype, "text"],
 ];
 const values = () => PROPERTIES.map(([owner, key]) => Reflect.get(owner, key));
