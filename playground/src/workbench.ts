@@ -57,6 +57,7 @@ import { Lessons } from "./state/lessons";
 import { COURSE } from "./state/notation";
 import { Player } from "./state/player";
 import type { Run } from "./state/run";
+import type { RunLoader } from "./state/run-loader";
 import { framed } from "./state/screens";
 import type { Listing } from "./state/served-by";
 import { Session } from "./state/session";
@@ -195,8 +196,8 @@ function showRun(run: Run): void {
 }
 
 /** Returns the object that produces the displayed run: the session, the live cluster or a file. */
-function sourceOfRun(): Session | ExternalRun | undefined {
-  return [session, served?.cluster.feed, file].find((source) => source?.run === store.run);
+function sourceOfRun(): RunLoader | ExternalRun | undefined {
+  return [session.loader, served?.cluster.feed, file].find((source) => source?.run === store.run);
 }
 
 /** Shows a trace, given as JSON lines or as a node's recording. */

@@ -89,7 +89,7 @@ export class Comparison {
   }
 
   reshape(rowHeight: number, vertical: boolean): void {
-    this.session?.reshape(rowHeight, vertical);
+    this.session?.loader.reshape(rowHeight, vertical);
   }
 
   /** How many events the two runs have in common. Undefined until both runs are available. */

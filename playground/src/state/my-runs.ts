@@ -33,7 +33,7 @@ export class MyRuns {
     this.refresh();
     addEventListener("storage", () => this.refresh());
     session.onEdit = (before, after) => this.save(before, after);
-    session.onParsed = (text, canonical) => {
+    session.loader.onParsed = (text, canonical) => {
       // A reload opens the reformatted (canonical) text. Store that form, so that the saved run is
       // still recognized after a reload.
       if (this.last?.entry.text !== text || canonical === text) return;

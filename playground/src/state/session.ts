@@ -1,20 +1,15 @@
-// A Session connects a scenario, a core and a Run. It opens the scenario, receives the streamed
-// events, and turns each user action into a new line of the scenario, which it then runs again.
+// A Session turns each user action into a new line of the scenario, and keeps the scenario's versions
+// as branches. Its RunLoader then runs the scenario again.
 
-import type { Describe, Fault, LayoutOptions, Parsed, Stream } from "../engine/abi";
 import type { Core } from "../engine/core";
-import { type Deed, LayoutFlag } from "../engine/core.gen";
+import type { Deed } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
-import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
-import { loadParser } from "../engine/statements";
-import { Trace } from "../model/trace";
 import { type Branch, grow, RecentRuns, root, withChild } from "./branches";
 import { entryOf } from "./catalog";
-import { detailFlag } from "./detail";
-import { type Landing, landingPosition, type Opening } from "./landing";
-import { notationFor } from "./notation";
+import type { Landing, Opening } from "./landing";
 import { isRedundant } from "./redundant";
 import type { Run } from "./run";
+import { RunLoader } from "./run-loader";
 import type { Entry, Offer, Store } from "./store";
 
 /** An edited scenario runs once the user has stopped typing for this long. */
@@ -22,46 +17,17 @@ const TYPING_MS = 300;
 /** How long the toast with the Undo button stays after an action. */
 const UNDO_MS = 7000;
 
-const ended = { running: false, searching: undefined };
-
 export class Session {
   readonly core: Core;
-  /** Where the playhead should go in the incoming run. Undefined once it is there. */
-  private landing: Landing | undefined;
-  /** The landing of a text that is being parsed. */
-  private nextLanding: Landing | undefined;
-  private shape: LayoutOptions = { width: 0, flags: 0 };
-  /** The number of the last request for another run; answers to earlier ones are dropped. */
-  private lastRequest = 0;
-  /** The number of the request that `begin` made to open the current scenario. */
-  private pageRequest = 0;
-  /** The number of the last request that was answered, with either a run or an error. */
-  private lastAnswered = 0;
-  /** The run that is streaming in, until its first layout arrives and it is shown. */
-  private incoming: { describe: Describe; trace: Trace } | undefined;
-  /** The branch whose run is shown. */
-  private shownBranch = 0;
-  /** Whether the core's open run differs from the displayed one. */
-  private otherOpen = false;
-  /**
-   * Whether the next run uses its own default names for messages and variables, instead of the
-   * notation that was selected for the previous run.
-   */
-  private ownWords = true;
-  /** The notation requested by the link that is being opened. */
-  private linkWords: string | undefined;
+  readonly loader: RunLoader;
   /** Text that the user has typed and that has not run yet. */
   private typed: string | undefined;
   private typingTimer: ReturnType<typeof setTimeout> | undefined;
   private recent: RecentRuns;
-  /** Whether the latest run repeats the searches of the one before. */
-  private repeats = false;
   /** Called when the user changes the text, before it runs. */
   onEdit: (before: string, after: string) => void = () => undefined;
   /** Prepares a text for the line of an action. */
   beforeAction = (text: string): string => text;
-  /** Called when a text turns out to be valid. */
-  onParsed: (text: string, canonical: string) => void = () => undefined;
 
   constructor(
     private store: Store,
@@ -70,8 +36,8 @@ export class Session {
     storage?: Storage,
   ) {
     this.recent = new RecentRuns(storage);
-    this.core = cores.create((s) => this.receive(s));
-    run.onMissingState = (h) => void this.askState(h);
+    this.loader = new RunLoader(store, run, cores, (text, ms) => this.toast(text, ms));
+    this.core = this.loader.core;
   }
 
   /** The scenario as the user sees it, including edits that have not run yet. */
@@ -95,9 +61,8 @@ export class Session {
       hidden: [],
       selection: undefined,
     });
-    [this.ownWords, this.linkWords] = [true, words];
     const landing = view.landing ?? { at: view.at === undefined ? "open" : view.at + 1 };
-    this.pageRequest = this.lastRequest + 1;
+    this.loader.beginScenario(words);
     await this.rerun(text, landing, true);
   }
 
@@ -127,7 +92,7 @@ export class Session {
   /** Runs an edited text, and moves the playhead as far as needed to show its effect. */
   private async edit(text: string): Promise<void> {
     this.replaceText(text);
-    const landing = this.currentLanding();
+    const landing = this.loader.currentLanding();
     const before = this.run.state.trace;
     await this.rerun(
       text,
@@ -156,7 +121,7 @@ export class Session {
    */
   leave(): void {
     if (this.typed !== undefined) this.replaceText(this.typed);
-    else if (!this.run.state.pending || this.lastRequest === this.pageRequest) return;
+    else if (!this.run.state.pending || this.loader.isOnFirstRequest) return;
     this.run.set({ parsed: undefined, pending: false });
   }
 
@@ -175,7 +140,7 @@ export class Session {
   /** Runs the same scenario again, and repeats its searches instead of using cached results. */
   async repeatSearches(): Promise<void> {
     void this.runTyped();
-    await this.rerun(this.run.state.text, this.currentLanding(), false, true);
+    await this.rerun(this.run.state.text, this.loader.currentLanding(), false, true);
   }
 
   /**
@@ -186,10 +151,10 @@ export class Session {
     await this.runTyped();
     // Event -1 would mean the end of the run, so an action at the start comes after event 0.
     const after = Math.max(event, 0);
-    const statement = await this.request(this.core.statement(deed, after, subject));
+    const statement = await this.loader.request(this.core.statement(deed, after, subject));
     if (statement) await this.write(statement + more, after);
     else if (statement === "")
-      this.refuse("This action is not possible at this point of the run.");
+      this.loader.refuse("This action is not possible at this point of the run.");
   }
 
   /**
@@ -203,17 +168,19 @@ export class Session {
       this.toast("That is already the case, so the scenario is unchanged.");
       // On a double click, the second click may have canceled the run that the first one started.
       // If so, start that run again.
-      if (this.pending) await this.rerun(text, this.currentLanding(), true);
+      if (this.loader.pending) await this.rerun(text, this.loader.currentLanding(), true);
       return;
     }
-    const answer = await this.request(
+    const answer = await this.loader.request(
       this.core.record(this.beforeAction(text), statement, chosen, event),
     );
     if (!answer) return;
     if (this.typed !== undefined)
-      return this.refuse("The scenario changed in the meantime. Please repeat the action.");
+      return this.loader.refuse(
+        "The scenario changed in the meantime. Please repeat the action.",
+      );
     if (answer.text === undefined)
-      return this.refuse(
+      return this.loader.refuse(
         answer.errors?.[0]?.text ?? "This action cannot be added to the scenario.",
       );
     const from = event < 0 ? trace.count : event + 1;
@@ -263,7 +230,7 @@ export class Session {
     return branches.map((b) => {
       if (b.id !== branch) return b;
       // Until this branch's run is shown, `position` still belongs to the previous run.
-      if (this.shownBranch !== branch) return { ...b, text };
+      if (this.loader.shownBranch !== branch) return { ...b, text };
       return { ...b, text, position, canonical: parsed?.ok ? parsed.canonical : "" };
     });
   }
@@ -355,251 +322,15 @@ export class Session {
 
   async format(): Promise<void> {
     void this.runTyped();
-    const text = await this.request(this.core.format(this.run.state.text));
+    const text = await this.loader.request(this.core.format(this.run.state.text));
     if (text !== undefined) await this.edit(text);
   }
 
-  /** Requests a new layout if the row height, direction, notation or detail has changed. */
-  reshape(rowHeight: number, vertical: boolean): void {
-    const { describe, words } = this.run.state;
-    const own = this.ownWords || !describe || words === describe.words;
-    const vocabulary = own ? -1 : describe.vocabularies.indexOf(words);
-    const flags =
-      (vertical ? LayoutFlag.Vertical : 0) |
-      detailFlag(this.store.state.detail) |
-      (vocabulary >= 0 ? wordFlag(vocabulary) : 0);
-    if (this.shape.width === rowHeight && this.shape.flags === flags) return;
-    this.shape = { width: rowHeight, flags };
-    if (describe) void this.core.layout(this.shape);
-  }
-
-  /** Begins a request for another run and returns its number. */
-  private startRequest(): number {
-    this.run.set({ pending: true });
-    return ++this.lastRequest;
-  }
-
-  /**
-   * Awaits a call to the core that prepares the next run. It returns undefined if another request
-   * began in the meantime, or if the call failed, in which case a toast gives the reason.
-   */
-  private async request<T>(question: Promise<T>): Promise<T | undefined> {
-    const request = this.startRequest();
-    try {
-      const answer = await question;
-      return request === this.lastRequest ? answer : undefined;
-    } catch (error) {
-      if (request === this.lastRequest) this.refuse(reason(error));
-      return undefined;
-    }
-  }
-
-  /** Abandons the latest request, and keeps the run that is displayed or streaming in. */
-  private keepRun(): void {
-    this.nextLanding = undefined;
-    this.lastAnswered = this.lastRequest;
-    this.run.set({ pending: this.incoming !== undefined });
-  }
-
-  private refuse(why: string): void {
-    this.keepRun();
-    this.toast(why);
-  }
-
-  /** Where the playhead is going in the current text's run, if it has not arrived there yet. */
-  get destination(): Landing | undefined {
-    return (
-      this.nextLanding ?? (this.otherOpen || !this.run.state.moved ? this.landing : undefined)
-    );
-  }
-
-  /** Returns where the playhead should go in the next run: where it is, or was about to go. */
-  private currentLanding(): Landing {
-    const { moved, position } = this.run.state;
-    return moved || !this.landing ? { at: position } : this.landing;
-  }
-
-  /**
-   * Parses and runs a scenario. If `canonical` is set, the text is reformatted first. Callers set
-   * it unless the user is typing, because links hold the reformatted text and events refer to its
-   * line numbers. If `skipCache` is set, searches are repeated even if they have a cached result.
-   */
-  private async rerun(
-    text: string,
-    landing: Landing,
-    canonical = false,
-    skipCache = false,
-  ): Promise<void> {
-    const request = this.startRequest();
+  /** Runs a text in place of any that was typed. The arguments are those of `RunLoader.load`. */
+  private async rerun(...args: Parameters<RunLoader["load"]>): Promise<void> {
     clearTimeout(this.typingTimer);
     this.typed = undefined;
-    this.nextLanding = landing;
-    this.run.set({ text, playing: 0, cursor: undefined, pair: [], broken: "" });
-    try {
-      const [, parsed] = await Promise.all([loadParser(this.core), this.core.parse(text)]);
-      if (request !== this.lastRequest) return;
-      this.run.set({ parsed, errors: parsed.errors });
-      if (!parsed.ok && canonical) this.clear();
-      if (!parsed.ok) return this.keepRun();
-      this.onParsed(text, parsed.canonical);
-      this.clampChoice(parsed);
-      const runs = canonical ? parsed.canonical : text;
-      this.run.set({ text: runs });
-      await this.open(runs, landing, skipCache);
-    } catch (error) {
-      if (request !== this.lastRequest) return;
-      this.lastAnswered = request;
-      this.showBroken(reason(error));
-    }
-  }
-
-  /** Clears the previous run, when a newly opened scenario has errors and cannot run. */
-  private clear(): void {
-    this.core.leave();
-    this.incoming = undefined;
-    this.run.set({
-      ...ended,
-      trace: new Trace(),
-      describe: undefined,
-      layout: undefined,
-      verdict: undefined,
-      position: 0,
-    });
-  }
-
-  /** Opens a run of a valid scenario. Further messages from the previous run are ignored. */
-  private async open(text: string, landing: Landing, skipCache: boolean): Promise<void> {
-    const { case: chosen, run, control } = this.run.state;
-    const request = this.lastRequest;
-    this.lastAnswered = request;
-    [this.landing, this.incoming] = [landing, undefined];
-    this.nextLanding = undefined;
-    const which = { text, case: chosen, run, control };
-    if (this.ownWords)
-      this.shape = { ...this.shape, flags: this.shape.flags & ~wordFlag(ALL_WORDS) };
-    this.otherOpen = true;
-    this.repeats = skipCache;
-    const { errors } = await this.core.open(which, this.shape, skipCache);
-    if (request === this.lastAnswered && errors?.length) this.showErrors(errors);
-  }
-
-  /** Falls back to the first `case` section and the first run if the selected ones do not exist. */
-  private clampChoice(parsed: Parsed): void {
-    const { case: chosen, run, control } = this.run.state;
-    const found = parsed.cases[chosen];
-    const runs = found?.runs ?? parsed.runs;
-    const controls = found?.controls.length ?? 0;
-    if (found && run >= 0 && run < runs && control < controls) return;
-    this.run.set({ case: found ? chosen : 0, run: 0, control: -1 });
-    this.toast("The scenario has no such case or run, so the first one is shown.", 8000);
-  }
-
-  /**
-   * Fetches the text of a sequence of executed commands, by its number. The core knows only the
-   * sequences of the run that it has open.
-   */
-  private async askState(history: number): Promise<void> {
-    const { trace } = this.run.state;
-    if (this.otherOpen) return;
-    const text = await this.core.stateText(history);
-    if (trace === this.run.state.trace) this.run.learnState(history, text);
-  }
-
-  private get pending(): boolean {
-    return this.lastAnswered !== this.lastRequest;
-  }
-
-  private showErrors(errors: Fault[]): void {
-    this.run.set({ ...ended, errors, pending: this.pending });
-  }
-
-  private showBroken(problem: string): void {
-    this.incoming = undefined;
-    this.run.set({ ...ended, pending: this.pending, broken: problem });
-  }
-
-  /** Handles a streamed message. The previous run stays on screen until the next has a layout. */
-  private receive(s: Stream): void {
-    const { run } = this;
-    switch (s.stream) {
-      case "opened":
-        this.incoming = { describe: s.describe, trace: new Trace(s.initial) };
-        return;
-      case "chunk": {
-        const trace = this.incoming?.trace ?? run.state.trace;
-        trace.append(s.records, s.changes, s.names, s.replaces, s.facts);
-        if (!this.incoming) this.land(false);
-        return;
-      }
-      case "layout": {
-        const { describe } = this.incoming ?? run.state;
-        return this.show(new Layout(s.arrays, s.figures, s.shape, describe?.nodes));
-      }
-      case "account":
-        return run.set({ account: s.account });
-      case "searching":
-        run.set({ searching: s.searching });
-        if (s.describe) run.set({ describe: s.describe });
-        return this.land(false);
-      case "ended":
-        run.set({ ...ended, verdict: s.verdict, describe: s.describe });
-        return this.land(true);
-      case "failed":
-        this.showErrors(s.errors);
-        return this.land(true);
-      case "broken":
-        return this.showBroken(s.problem);
-    }
-  }
-
-  private show(layout: Layout): void {
-    const next = this.incoming;
-    this.incoming = undefined;
-    this.run.set({ layout });
-    if (!next) return;
-    this.shownBranch = this.run.state.branch;
-    const { words: read, describe, verdict, trace } = this.run.state;
-    // A repeated search that fills the picture stays until its first report. Otherwise an empty
-    // diagram would flash up, and the search's button would lose the focus.
-    const explorations = this.repeats && !trace.count ? verdict?.explorations : undefined;
-    // Keep the notation across runs only if the user or the link chose it.
-    const chosen = this.ownWords ? this.linkWords : read === describe?.words ? undefined : read;
-    const words = notationFor(next.describe, this.run.state.text, chosen);
-    this.ownWords = this.otherOpen = false;
-    this.run.set({
-      ...next,
-      words,
-      verdict: undefined,
-      // While waiting for the rest of the new run, show the initial events that it shares with the
-      // previous run.
-      position:
-        this.landing && "from" in this.landing
-          ? Math.min(this.landing.from, next.trace.count)
-          : 0,
-      moved: false,
-      selection: undefined,
-      running: true,
-      searching: explorations && { explorations, rate: 0 },
-      pending: this.pending,
-    });
-    this.land(false);
-  }
-
-  /**
-   * Moves the playhead to the requested place (`landing`) as soon as that event has arrived. It
-   * does nothing if the user has moved the playhead in the meantime.
-   */
-  private land(ended: boolean): void {
-    const { trace, moved } = this.run.state;
-    const at = this.landing ? landingPosition(this.run.state, this.landing, ended) : -1;
-    if (moved || at < 0 || (trace.count < at && !ended)) return this.run.set({});
-    this.landing = undefined;
-    this.run.set({ position: Math.min(at, trace.count) });
-  }
-
-  /** The position at which the run opens by default, or -1 if it is not known yet. */
-  get opening(): number {
-    return landingPosition(this.run.state, { at: "open" }, this.run.state.verdict !== undefined);
+    await this.loader.load(...args);
   }
 
   private toasts = 0;
@@ -615,8 +346,4 @@ export class Session {
   dismissToast(): void {
     this.store.set({ toast: "", offers: [] });
   }
-}
-
-function reason(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

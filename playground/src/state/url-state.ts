@@ -363,7 +363,7 @@ export class Address {
     const at = (pending ? (branches[branch]?.position ?? position) : position) - 1;
     const choices = readView(this.choices(this.store.state.staged ? STAGE : undefined));
     // The position after an action is unknown until its run has arrived.
-    const { destination: to } = this.session;
+    const to = this.session.loader.destination;
     const landing = to?.at === "end" || to?.at === "line" ? { landing: to } : {};
     saveUnwritten(outdated, { text, at, ...landing, ...choices });
   }
@@ -433,7 +433,7 @@ export class Address {
   private short(): string {
     const { open, position } = this.session.run.state;
     if (!open) return "";
-    const at = position === this.session.opening ? "" : `&at=${position - 1}`;
+    const at = position === this.session.loader.opening ? "" : `&at=${position - 1}`;
     return `#${open}${at}${this.choices(NO_TAB)}`;
   }
 
