@@ -35,7 +35,7 @@ type Node struct {
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
 	reclaiming           atomic.Bool               // the work of reclaimSpace is running
 	historyAge           atomic.Int64              // see runningStateMachine.HistoryAge
-	noSpaceLogLimiter    warningLimiter            // for the warning that the NOSPACE alarm failed
+	noSpaceLogLimiter    warningLimiter            // for the warnings about refusals without an alarm
 	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed
 }
 

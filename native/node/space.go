@@ -75,9 +75,13 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 	if n.quotaAllows(&state.stats, added) {
 		return nil, nil
 	}
+	used := quotaUsedBytes(&state.stats)
 	// An alarm may need an operator, so it waits until the compaction has freed all that it can.
 	if !state.compactionInProgress {
-		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&state.stats))
+		n.raiseNoSpaceAlarm(ctx, used)
+	} else if n.noSpaceLogLimiter.allow(n.cfg.Now()) {
+		n.cfg.Logger.Warn("the quota is exhausted, so this node refuses writes until a compaction has freed space",
+			"bytes", used, "quota", n.quota.effectiveBytes)
 	}
 	return kv.AppendResponse(nil, &refusal), nil
 }

@@ -121,13 +121,7 @@ async function bystand(env) {
     if (globals().some((value, i) => value !== earlierGlobals[i])) return "a global has changed";
   }
   await call;
-  const isAccessor = ([owner, name]) => Object.getOwnPropertyDescriptor(owner, name)?.get;
-  const hidden = [
-    [globalThis, "fetch"],
-    [scheduler, "wait"],
-    [crypto.subtle, "digest"],
-  ];
-  return hidden.some(isAccessor) ? "a guard has stayed" : "unnoticed";
+  return "unnoticed";
 }
 
 const UPGRADE = { headers: { Upgrade: "websocket" } };

@@ -3,10 +3,6 @@
 // While calls may be running, each of those properties is an accessor. It yields a stand-in inside a
 // call, and the very same function as before outside one. Afterwards it is an ordinary property
 // again, because libraries for mocks cannot replace an accessor.
-//
-// V8 rebuilds a prototype's layout whenever one of its properties becomes an accessor. A method of a
-// single object, such as `fetch` or `crypto.subtle.digest`, is therefore hidden by an accessor on that
-// object, which costs far less.
 
 import { refuse, SENDING, USE_LISTEN } from "./confine";
 import { currentInvocation } from "./invocation";
@@ -54,7 +50,7 @@ const UNGATED = ["SubtleCrypto", "Blob"];
 const ACCESSOR = Symbol.for("synod.accessor");
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
-type Work = [owner: object, name: string | symbol, isGated: boolean];
+type Work = [prototype: object, name: string | symbol, isGated: boolean];
 
 /** An accessor of ours. Its last user removes it. */
 interface Accessor {
@@ -67,12 +63,8 @@ let properties: Property[] | undefined;
 export function listWork(): Work[] {
   return Object.entries(WORK).flatMap(([className, names]) => {
     const prototype: object = Reflect.get(globalThis, className)?.prototype ?? {};
-    const isSubtle = Object.prototype.isPrototypeOf.call(prototype, crypto.subtle);
-    return names.flatMap((name): Work[] => {
-      const holder = holderOf(prototype, name);
-      if (!holder) return [];
-      return [[isSubtle ? crypto.subtle : holder, name, !UNGATED.includes(className)]];
-    });
+    const present = names.filter((name) => name in prototype);
+    return present.map((name): Work => [prototype, name, !UNGATED.includes(className)]);
   });
 }
 
@@ -102,20 +94,16 @@ class Property {
   /** Returns the property's accessor, which is added if necessary, unless that is impossible. */
   guard(): Accessor | undefined {
     const { name } = this;
-    const owner = this.findOwner();
-    const holder = holderOf(owner, name);
+    const holder = holderOf(this.findOwner(), name);
     if (!holder) return undefined;
     const original = Object.getOwnPropertyDescriptor(holder, name)!;
     if (original.get && ACCESSOR in original.get) return original.get[ACCESSOR] as Accessor;
-    const place = Object.isExtensible(owner) ? owner : holder;
-    const isInherited = place !== holder;
 
     const choose = (value: unknown) =>
       currentInvocation() && typeof value === "function"
         ? this.standInFor(value as Method)
         : value;
     function get(this: unknown): unknown {
-      if (isInherited) return choose(Reflect.get(Object.getPrototypeOf(place), name, this));
       return choose(original.get ? original.get.call(this) : original.value);
     }
     // An assignment leaves this accessor as it is, for code that has saved it and will put it back.
@@ -125,17 +113,14 @@ class Property {
       Object.defineProperty(this ?? globalThis, name, property);
     }
     function remove(): void {
-      if (Object.getOwnPropertyDescriptor(place, name)?.get !== get) return;
-      if (isInherited) Reflect.deleteProperty(place, name);
-      else Reflect.defineProperty(place, name, original);
+      const isInPlace = Object.getOwnPropertyDescriptor(holder, name)?.get === get;
+      if (isInPlace) Reflect.defineProperty(holder!, name, original);
     }
 
     const accessor = { users: 0, remove };
     Reflect.set(get, ACCESSOR, accessor);
-    const property: PropertyDescriptor = { get, configurable: true };
-    if (original.writable) property.set = set;
-    else if (original.set) property.set = original.set;
-    if (Reflect.defineProperty(place, name, property)) return accessor;
+    if (Reflect.defineProperty(holder, name, original.writable ? { get, set } : { get }))
+      return accessor;
     this.onFailure?.();
     return undefined;
   }
@@ -163,7 +148,7 @@ function holderOf(object: object | null, name: string | symbol): object | null {
 }
 
 /** A frozen prototype is no error, because untracked work can still be awaited. */
-function tracked([owner, name, isGated]: Work): Property {
+function tracked([prototype, name, isGated]: Work): Property {
   function track(work: Promise<unknown>): Promise<unknown> {
     const invocation = currentInvocation();
     if (invocation && isGated) return invocation.track(work);
@@ -171,7 +156,7 @@ function tracked([owner, name, isGated]: Work): Property {
     return work;
   }
   const forCalls = (real: Method) => watched(real, track);
-  return new Property(() => owner, name, forCalls);
+  return new Property(() => prototype, name, forCalls);
 }
 
 function refused([path, remedy]: [string, string]): Property {
