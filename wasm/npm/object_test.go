@@ -112,6 +112,12 @@ func TestOrdinaryClassIsReplicatedInWorkerd(t *testing.T) {
 	}
 	require.Equal(t, "unnoticed", invoke("/bystand", ""))
 
+	invoke("/spy", "")
+	for _, work := range []string{`"body"`, `"spiedHashing"`} {
+		require.Nil(t, invoke("/saveAfter", work))
+		require.Equal(t, true, invoke("/take", work), "the write after %s, with a spy", work)
+	}
+
 	const uses = "fetch beacon cache caches dial timer binding imported sql sockets forever"
 	for use := range strings.FieldsSeq(uses) {
 		require.Contains(t, invoke("/misuse", `"`+use+`"`), "a replicated class cannot use", use)

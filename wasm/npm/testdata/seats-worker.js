@@ -7,6 +7,12 @@ import { group, listen, replicate, stub } from "@synodlab/synod/replicated";
 const earlierTimer = setTimeout;
 const globals = () => [fetch, setTimeout, scheduler.wait, crypto.subtle.digest, WebSocket];
 const earlierGlobals = globals();
+function namesIn(object) {
+  const names = [];
+  for (const name in object) names.push(name);
+  return names.sort((a, b) => a.localeCompare(b));
+}
+const names = () => [Object.keys(globalThis), namesIn(globalThis), namesIn(crypto.subtle)].join();
 
 /** Returns a stream that ends long after the call would have been answered, as on a busy machine. */
 function slowStream() {
@@ -27,6 +33,7 @@ const WORK = {
     slowStream().pipeTo(hasher);
     await crypto.subtle.digest("SHA-256", await hasher.digest);
   },
+  spiedHashing: () => crypto.subtle.digest("SHA-256", new Uint8Array()),
 };
 
 class Seats extends DurableObject {
@@ -105,8 +112,23 @@ async function follow(env) {
   return events.join();
 }
 
+/** Wraps two methods on objects that have only inherited them, as a tracer or a spy does. */
+function spy() {
+  for (const [owner, name] of [
+    [Response.prototype, "text"],
+    [crypto.subtle, "digest"],
+  ]) {
+    const real = owner[name];
+    owner[name] = async function (...args) {
+      await new Promise((resume) => earlierTimer(resume, 100));
+      return real.apply(this, args);
+    };
+  }
+}
+
 /** Uses the globals and a binding while a call is waiting. */
 async function bystand(env) {
+  const earlierNames = names();
   let isAnswered = false;
   const call = stub(env.SEATS, "other")
     .saveAfter("body")
@@ -119,9 +141,10 @@ async function bystand(env) {
     if (!(socket instanceof WebSocket) || socket.constructor !== WebSocket)
       return "a foreign socket";
     if (globals().some((value, i) => value !== earlierGlobals[i])) return "a global has changed";
+    if (names() !== earlierNames) return "the names of the globals have changed";
   }
   await call;
-  return "unnoticed";
+  return Object.hasOwn(crypto.subtle, "digest") ? "a guard has stayed" : "unnoticed";
 }
 
 const UPGRADE = { headers: { Upgrade: "websocket" } };
@@ -130,6 +153,7 @@ async function answer(path, args, env) {
   const [, first, second] = path.split("/");
   if (first === "follow") return follow(env);
   if (first === "bystand") return bystand(env);
+  if (first === "spy") return spy();
   if (first === "group") return group(env.SEATS, "opera")[second](...args);
   if (first === "fetch") return (await env.SEATS.getByName("opera").fetch("http://a")).text();
   if (first === "raw") return env.SEATS.getByName("opera/0")[second](...args);

@@ -50,7 +50,7 @@ const UNGATED = ["SubtleCrypto", "Blob"];
 const ACCESSOR = Symbol.for("synod.accessor");
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
-type Work = [prototype: object, name: string | symbol, isGated: boolean];
+type Work = [owner: object, name: string | symbol, isGated: boolean];
 
 /** An accessor of ours. Its last user removes it. */
 interface Accessor {
@@ -63,8 +63,10 @@ let properties: Property[] | undefined;
 export function listWork(): Work[] {
   return Object.entries(WORK).flatMap(([className, names]) => {
     const prototype: object = Reflect.get(globalThis, className)?.prototype ?? {};
-    const present = names.filter((name) => name in prototype);
-    return present.map((name): Work => [prototype, name, !UNGATED.includes(className)]);
+    // Other code may have put a wrapper on `crypto.subtle` itself, which hides the prototype's method.
+    const owner = className === "SubtleCrypto" ? crypto.subtle : prototype;
+    const present = names.filter((name) => name in owner);
+    return present.map((name): Work => [owner, name, !UNGATED.includes(className)]);
   });
 }
 
@@ -94,16 +96,23 @@ class Property {
   /** Returns the property's accessor, which is added if necessary, unless that is impossible. */
   guard(): Accessor | undefined {
     const { name } = this;
-    const holder = holderOf(this.findOwner(), name);
+    const owner = this.findOwner();
+    const holder = holderOf(owner, name);
     if (!holder) return undefined;
     const original = Object.getOwnPropertyDescriptor(holder, name)!;
     if (original.get && ACCESSOR in original.get) return original.get[ACCESSOR] as Accessor;
+
+    // V8 rebuilds a prototype for each change, so the twelve methods of `crypto.subtle` are hidden on
+    // that object. Libraries would notice that on the global object, whose keys they list and delete.
+    const isHiding = owner !== holder && owner === crypto.subtle && Object.isExtensible(owner);
+    const place = isHiding ? owner : holder;
 
     const choose = (value: unknown) =>
       currentInvocation() && typeof value === "function"
         ? this.standInFor(value as Method)
         : value;
     function get(this: unknown): unknown {
+      if (isHiding) return choose(Reflect.get(holder!, name, this));
       return choose(original.get ? original.get.call(this) : original.value);
     }
     // An assignment leaves this accessor as it is, for code that has saved it and will put it back.
@@ -113,14 +122,20 @@ class Property {
       Object.defineProperty(this ?? globalThis, name, property);
     }
     function remove(): void {
-      const isInPlace = Object.getOwnPropertyDescriptor(holder, name)?.get === get;
-      if (isInPlace) Reflect.defineProperty(holder!, name, original);
+      if (Object.getOwnPropertyDescriptor(place, name)?.get !== get) return;
+      if (isHiding) Reflect.deleteProperty(place, name);
+      else Reflect.defineProperty(place, name, original);
     }
 
     const accessor = { users: 0, remove };
     Reflect.set(get, ACCESSOR, accessor);
-    if (Reflect.defineProperty(holder, name, original.writable ? { get, set } : { get }))
-      return accessor;
+    const property = {
+      get,
+      set: original.writable ? set : original.set,
+      enumerable: original.enumerable,
+      configurable: true,
+    };
+    if (Reflect.defineProperty(place, name, property as PropertyDescriptor)) return accessor;
     this.onFailure?.();
     return undefined;
   }
@@ -148,7 +163,7 @@ function holderOf(object: object | null, name: string | symbol): object | null {
 }
 
 /** A frozen prototype is no error, because untracked work can still be awaited. */
-function tracked([prototype, name, isGated]: Work): Property {
+function tracked([owner, name, isGated]: Work): Property {
   function track(work: Promise<unknown>): Promise<unknown> {
     const invocation = currentInvocation();
     if (invocation && isGated) return invocation.track(work);
@@ -156,7 +171,7 @@ function tracked([prototype, name, isGated]: Work): Property {
     return work;
   }
   const forCalls = (real: Method) => watched(real, track);
-  return new Property(() => prototype, name, forCalls);
+  return new Property(() => owner, name, forCalls);
 }
 
 function refused([path, remedy]: [string, string]): Property {
