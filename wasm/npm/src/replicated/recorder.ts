@@ -22,27 +22,35 @@ function label({ command }: Slot): string {
   return command ? command.client.toString(16).slice(-4) : "no-op";
 }
 
+/** An event before it is formatted. Most are discarded before anyone asks for them. */
+interface Note {
+  at: number;
+  kind: string;
+  fields: { from?: number; to?: number };
+}
+
 export class Recorder {
+  private notes: Note[] = [];
   private leading = false;
   private promised: string | undefined;
 
   constructor(
     private node: number,
-    private events: TraceEvent[],
+    private earlier: TraceEvent[],
   ) {}
 
   get latest(): TraceEvent[] {
-    return this.events.slice(-MAX_EVENTS);
+    return [...this.earlier, ...this.notes.map((note) => this.format(note))].slice(-MAX_EVENTS);
   }
 
   add(kind: string, fields: object = {}): void {
-    if (this.events.length === 2 * MAX_EVENTS) this.events = this.latest;
-    this.events.push({ at: Date.now() * 1000, node: `R${this.node}`, kind, ...fields });
+    if (this.notes.length === 2 * MAX_EVENTS) this.notes = this.notes.slice(MAX_EVENTS);
+    this.notes.push({ at: Date.now(), kind, fields });
   }
 
   message(kind: "send" | "deliver", bytes: Uint8Array): void {
     const fields = describeMessage(bytes);
-    if (fields) this.add(kind, { ...fields, from: `R${fields.from}`, to: `R${fields.to}` });
+    if (fields) this.add(kind, fields);
   }
 
   role(leading: boolean): void {
@@ -63,5 +71,11 @@ export class Recorder {
         this.add("accept", { ballot, slot: vote.slot, value: label(vote) });
     }
     for (const { bytes } of out.send) this.message("send", bytes);
+  }
+
+  private format({ at, kind, fields }: Note): TraceEvent {
+    const { from, to, ...others } = fields;
+    const event = { at: at * 1000, node: `R${this.node}`, kind, ...others };
+    return from === undefined ? event : { ...event, from: `R${from}`, to: `R${to}` };
   }
 }

@@ -108,6 +108,8 @@ scenario("raising the version from 0 needs two objects", V0, async (rig, p) => {
   await assert.rejects(rig.via(0).propose(add("b")), /two of the three objects/);
   assert.equal(rig.fact(0, "version"), 1);
 
+  // The last attempt of a call that has timed out may still be waiting at the replica.
+  await p.sleep(QUIET_MS);
   rig.deploy(V1, [1]);
   await rig.group.propose(add("c"));
   await rig.fillLog();
