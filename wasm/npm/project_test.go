@@ -63,7 +63,9 @@ func newProject(t testing.TB) (dir string) {
 func run(t testing.TB, dir, program string, args ...string) string {
 	t.Helper()
 	out, err := commandOutput(dir, program, args...)
-	require.NoError(t, err)
+	if err != nil {
+		t.Fatal(err) // testify would truncate the output, and with it the name of a failed scenario
+	}
 	return out
 }
 
