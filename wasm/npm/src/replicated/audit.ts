@@ -279,10 +279,12 @@ export class Audit {
     if (this.vote) return "outvoted";
     if (receipts.broken || (finding && !finding.excused)) return "contradicted";
     if (this.applied < evidence.slot || !receipts.allChecked || this.awaitsPeer) return "pending";
-    // Only a difference is worth the cost of restoring the snapshot on a spare.
+    // Only a difference is worth the cost of restoring the snapshot on a spare. A form that is known
+    // to be new counts at once, or this replica's first digest could outvote the old class.
     const differs = Object.keys(this.disputes).length > 0;
+    const asksForm = differs || evidence.hasComparedSnapshot;
     this.hasNewForm ||=
-      evidence.repeatable && (!!finding || (differs && evidence.reshapesSnapshot));
+      evidence.repeatable && (!!finding || (asksForm && evidence.reshapesSnapshot));
     if (!this.hasNewForm && evidence.repeatable)
       return Object.values(this.disputes).some(({ excused }) => excused) ? "excused" : "sound";
     this.excuseDisputes();

@@ -74,6 +74,11 @@ export class Evidence {
     return this.snapshotChange === "reshaped";
   }
 
+  /** Whether `reshapesSnapshot` is known already. */
+  get hasComparedSnapshot(): boolean {
+    return this.change !== undefined;
+  }
+
   get finding(): Finding | undefined {
     const { failuresProblem, base, code } = this;
     if (failuresProblem) return { problem: failuresProblem, excused: !this.repeatable };

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Replicated } from "@synodlab/synod";
+import { REFUSAL } from "../../src/replicated/audit";
 import type { Code } from "../../src/testing/object";
 import { QUIET_MS, type Rig, run, SEED, SOAK } from "./fixtures";
 import { BoxOffice, deployCorrectly, type Saved, seatsOn, versioned } from "./seats";
@@ -93,6 +94,29 @@ class AddedProperty extends Seats {
     return { ...Object(super.save()), title: "Untitled" };
   }
 }
+
+for (let seed = SEED; seed < SEED + 4; seed++)
+  void test(`two new replicas without a check do not outvote the old one, seed ${seed}`, () =>
+    run(
+      Seats,
+      async (rig, p) => {
+        const office = new BoxOffice(rig);
+        await office.order();
+        await p.sleep(QUIET_MS);
+        // A replica has no check to repeat after it has caught up from a peer's snapshot.
+        for (const node of [0, 1])
+          rig.object(node).database.exec("DELETE FROM synod_facts WHERE name = ?", "check");
+
+        rig.deploy(AddedProperty, [0, 1]);
+        await office.order();
+        await p.sleep(QUIET_MS);
+        assert.deepEqual(
+          p.logs.filter((line) => line.includes(REFUSAL)),
+          [],
+        );
+      },
+      seed,
+    ));
 
 const [Seats1, Added1] = [versioned(Seats), versioned(AddedProperty)];
 const CORRECT: Record<string, [first: Code, ...later: Code[]]> = {
