@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"maps"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -67,6 +68,8 @@ func TestSampledDiskDamageCasesAreHandledSafely(t *testing.T) {
 
 func TestAllDamageToDisksIsHandledSafely(t *testing.T) {
 	testenv.Soak(t)
+	// The heap is small, so collecting garbage less often saves a third of the time.
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	all, toInterrupt, err := sim.Cases(newKVWorkload)
 	require.NoError(t, err)
 	runCases(t, append(all, interruptedRepairCases(t, toInterrupt)...))
