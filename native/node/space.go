@@ -76,7 +76,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		return nil, nil
 	}
 	used := quotaUsedBytes(&state.stats)
-	// An alarm may need an operator, so it waits until the compaction has freed all that it can.
+	// An operator may have to clear the alarm, so raise it only after the compaction has ended.
 	if !state.compactionInProgress {
 		n.raiseNoSpaceAlarm(ctx, used)
 	} else if n.noSpaceLogLimiter.allow(n.cfg.Now()) {

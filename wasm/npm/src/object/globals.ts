@@ -102,8 +102,9 @@ class Property {
     const original = Object.getOwnPropertyDescriptor(holder, name)!;
     if (original.get && ACCESSOR in original.get) return original.get[ACCESSOR] as Accessor;
 
-    // V8 rebuilds a prototype for each change, so the twelve methods of `crypto.subtle` are hidden on
-    // that object. Libraries would notice that on the global object, whose keys they list and delete.
+    // V8 rebuilds a prototype after each change, so it is cheaper to shadow the methods of
+    // `crypto.subtle` with own properties. That is unsafe for the global object, because libraries
+    // list and delete its properties.
     const isHiding = owner !== holder && owner === crypto.subtle && Object.isExtensible(owner);
     const place = isHiding ? owner : holder;
 

@@ -279,8 +279,8 @@ export class Audit {
     if (this.vote) return "outvoted";
     if (receipts.broken || (finding && !finding.excused)) return "contradicted";
     if (this.applied < evidence.slot || !receipts.allChecked || this.awaitsPeer) return "pending";
-    // Only a difference is worth the cost of restoring the snapshot on a spare. A form that is known
-    // to be new counts at once, or this replica's first digest could outvote the old class.
+    // Only a difference is worth the cost of restoring the snapshot on a spare. If the result is
+    // already known, use it now. Otherwise this replica's first digest could outvote the old class.
     const differs = Object.keys(this.disputes).length > 0;
     const asksForm = differs || evidence.hasComparedSnapshot;
     this.hasNewForm ||=

@@ -74,7 +74,7 @@ export class Evidence {
     return this.snapshotChange === "reshaped";
   }
 
-  /** Whether `reshapesSnapshot` is known already. */
+  /** Whether `reshapesSnapshot` is already known. */
   get hasComparedSnapshot(): boolean {
     return this.change !== undefined;
   }
