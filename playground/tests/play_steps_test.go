@@ -2,6 +2,7 @@ package tests
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -149,6 +150,21 @@ func (p playTab) playSteps(count int) (elapsed int) {
 	return elapsed
 }
 
+// inAnyGrouping returns a pattern for the sentences about one click on each of some nodes. The
+// narrator begins a new sentence if anything else happens between two clicks. That depends on the
+// moment at which a test has paused the page, which runs in real time until then.
+func inAnyGrouping(kind narrator.Kind, nodes ...string) string {
+	var groupings []string
+	for size := 1; size <= len(nodes); size++ {
+		pattern := regexp.QuoteMeta(wordsOf(kind, strings.Join(nodes[:size], " ")) + ".")
+		if size < len(nodes) {
+			pattern += " " + inAnyGrouping(kind, nodes[size:]...)
+		}
+		groupings = append(groupings, pattern)
+	}
+	return "(" + strings.Join(groupings, "|") + ")"
+}
+
 func TestNewcomerBreaksTheClusterWithinAMinuteOnALaptop(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, smallLaptop)
@@ -162,8 +178,9 @@ func TestNewcomerBreaksTheClusterWithinAMinuteOnALaptop(t *testing.T) {
 	again := openPlay(t, p.view, strings.TrimPrefix(eval[string](p.tab, "copied"), address+"/"))
 	require.Equal(t, p.evidence(), again.evidence())
 	again.awaitText(".story", "S1 S2 | S3 S4 S5")
-	require.Regexp(t, wordsOf(narrator.NodesCrash, "S4 S5")+".*"+wordsOf(narrator.NodesRestart, "S4 S5"),
-		strings.Join(again.texts(".story [role=button]"), " "))
+	crashes := inAnyGrouping(narrator.NodesCrash, "S3", "S4", "S5")
+	restarts := inAnyGrouping(narrator.NodesRestart, "S3", "S4", "S5")
+	require.Regexp(t, crashes+" "+restarts+"$", strings.Join(again.texts(".story [role=button]"), " "))
 	again.awaitText(".effect", "disks forget on restart")
 	again.requireInSight(".problem, .story, .effect, .ending :is(td, .button)")
 	require.NotContains(t, again.text(".ending"), "You broke it")
