@@ -111,9 +111,11 @@ export class Evidence {
     this.snapshotIsMisread = false;
   }
 
+  /** Notes the state before the first command, which another class may have saved. */
   noteInitial(text: string, version: number): void {
     this.initial = { text, version };
-    this.change = undefined;
+    // Without a stored check, nothing else would show a new form before the first digest is sent.
+    this.change = this.stored ? undefined : this.restoreOnSpare();
   }
 
   /** Notes that the stored check is of a state whose form the class has changed. */

@@ -153,6 +153,11 @@ export class BoxOffice {
   }
 }
 
+/** Returns the lines in which a replica has logged that it does not answer. */
+export function loggedRefusals(rig: Rig): string[] {
+  return rig.platform.logs.filter((line) => line.includes(REFUSAL));
+}
+
 /** Deploys each class in turn, amid faults, and checks that no replica ever refuses. */
 export async function deployCorrectly(rig: Rig, classes: Code[]): Promise<void> {
   const { platform } = rig;
@@ -170,8 +175,5 @@ export async function deployCorrectly(rig: Rig, classes: Code[]): Promise<void> 
   }
   await office.expectService();
   assert.deepEqual(office.refusals, []);
-  assert.deepEqual(
-    platform.logs.filter((line) => line.includes(REFUSAL)),
-    [],
-  );
+  assert.deepEqual(loggedRefusals(rig), []);
 }

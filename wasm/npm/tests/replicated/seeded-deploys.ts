@@ -4,10 +4,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Replicated } from "@synodlab/synod";
-import { REFUSAL } from "../../src/replicated/audit";
 import type { Code } from "../../src/testing/object";
-import { QUIET_MS, type Rig, run, SEED, SOAK } from "./fixtures";
-import { BoxOffice, deployCorrectly, type Saved, seatsOn, versioned } from "./seats";
+import { NODES, QUIET_MS, type Rig, run, SEED, SOAK } from "./fixtures";
+import {
+  BoxOffice,
+  deployCorrectly,
+  loggedRefusals,
+  type Saved,
+  seatsOn,
+  versioned,
+} from "./seats";
 
 const Seats = seatsOn(Replicated);
 
@@ -110,13 +116,27 @@ for (let seed = SEED; seed < SEED + 4; seed++)
         rig.deploy(AddedProperty, [0, 1]);
         await office.order();
         await p.sleep(QUIET_MS);
-        assert.deepEqual(
-          p.logs.filter((line) => line.includes(REFUSAL)),
-          [],
-        );
+        assert.deepEqual(loggedRefusals(rig), []);
       },
       seed,
     ));
+
+for (const old of NODES)
+  for (let seed = SEED; seed < SEED + 2; seed++)
+    void test(`a deploy before the first check does not outvote replica ${old}, seed ${seed}`, () =>
+      run(
+        classFor(seed, Seats),
+        async (rig, p) => {
+          const office = new BoxOffice(rig);
+          await office.order();
+
+          rig.deploy(classFor(seed, AddedProperty), NODES.toSpliced(old, 1));
+          await office.order();
+          await p.sleep(QUIET_MS);
+          assert.deepEqual(loggedRefusals(rig), []);
+        },
+        seed,
+      ));
 
 const [Seats1, Added1] = [versioned(Seats), versioned(AddedProperty)];
 const CORRECT: Record<string, [first: Code, ...later: Code[]]> = {
