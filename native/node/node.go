@@ -35,7 +35,8 @@ type Node struct {
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
 	reclaiming           atomic.Bool               // the work of reclaimSpace is running
 	historyAge           atomic.Int64              // see runningStateMachine.HistoryAge
-	noSpaceLogLimiter    warningLimiter            // for the warnings about refusals without an alarm
+	noSpaceLogLimiter    warningLimiter            // for the warning that the alarm could not be raised
+	compactionLogLimiter warningLimiter            // for the warning about refusals during a compaction
 	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed
 }
 

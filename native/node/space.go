@@ -79,7 +79,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 	// An operator may have to clear the alarm, so raise it only after the compaction has ended.
 	if !state.compactionInProgress {
 		n.raiseNoSpaceAlarm(ctx, used)
-	} else if n.noSpaceLogLimiter.allow(n.cfg.Now()) {
+	} else if n.compactionLogLimiter.allow(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is exhausted, so this node refuses writes until a compaction has freed space",
 			"bytes", used, "quota", n.quota.effectiveBytes)
 	}
