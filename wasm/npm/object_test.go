@@ -57,6 +57,22 @@ func TestSimulationKitRejectsStorageAfterACall(t *testing.T) {
 		run(t, dir, "node", "test.js"))
 }
 
+func TestSimulationKitRunsWhereCryptoIsAStub(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	write(t, dir, "stub.mjs", `import { simulateObject } from "`+packageName+`/testing";
+		const { getRandomValues, randomUUID } = (await import("node:crypto")).default;
+		Object.defineProperty(globalThis, "crypto", { value: { getRandomValues, randomUUID } });
+		class Counter {
+			constructor(ctx) { this.kv = ctx.storage.kv; }
+			add() { this.kv.put("count", (this.kv.get("count") ?? 0) + 1); }
+		}
+		await simulateObject({ class: Counter, call: () => ["add"], runs: 1 });
+		console.log("passed");`)
+	output := run(t, dir, "node", "--import", packageName+"/testing/workers", "stub.mjs")
+	require.Contains(t, output, "passed")
+}
+
 func TestClassRunsWhereThePrototypesAreFrozen(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)

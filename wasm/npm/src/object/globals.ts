@@ -62,9 +62,10 @@ let properties: Property[] | undefined;
 
 export function listWork(): Work[] {
   return Object.entries(WORK).flatMap(([className, names]) => {
-    const prototype: object = Reflect.get(globalThis, className)?.prototype ?? {};
+    const prototype: object | undefined = Reflect.get(globalThis, className)?.prototype;
     // Other code may have put a wrapper on `crypto.subtle` itself, which hides the prototype's method.
     const owner = className === "SubtleCrypto" ? crypto.subtle : prototype;
+    if (!owner) return [];
     const present = names.filter((name) => name in owner);
     return present.map((name): Work => [owner, name, !UNGATED.includes(className)]);
   });
@@ -153,6 +154,9 @@ class Property {
       construct: (_, args, as) => Reflect.construct(current(), args, as === standIn ? real : as),
     });
     this.standIns.set(real, standIn);
+    // A call may assign the stand-in to the property. Wrapping it again in each batch would make
+    // the function ever slower, until it overflows the stack.
+    this.standIns.set(standIn, standIn);
     return standIn;
   }
 }

@@ -56,6 +56,15 @@ scenario("a function that a call has kept works only outside calls", SCRIPTED, a
   );
 });
 
+scenario("a global that calls assign back is wrapped only once", SCRIPTED, async (_, p) => {
+  const assignBack = () => void Reflect.set(globalThis, "fetch", fetch);
+  await run(p, assignBack);
+  const wrapped = fetch;
+  await run(p, assignBack);
+  assert.equal(fetch, wrapped);
+  await assertFetchIsRefused(p);
+});
+
 scenario("a mock works outside calls, and is refused in them", SCRIPTED, async (_, p) => {
   const original = fetch;
   for (let i = 0; i < 2; i++) {
