@@ -44,10 +44,15 @@ func Previous(t testing.TB) Release {
 }
 
 // EachRelease runs test as a parallel subtest for each pinned release from version since on.
+// Short mode runs only the oldest and the newest, so that `make test` does not grow with each release.
 func EachRelease(t *testing.T, since string, test func(t *testing.T, commit string)) {
 	t.Helper()
-	for _, r := range Releases(t, since) {
+	releases := Releases(t, since)
+	for i, r := range releases {
 		t.Run(r.Version, func(t *testing.T) {
+			if i > 0 && i < len(releases)-1 {
+				Slow(t)
+			}
 			t.Parallel()
 			test(t, r.Commit)
 		})

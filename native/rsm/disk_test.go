@@ -192,6 +192,7 @@ func TestOpenRefusesAStateMachineInconsistentWithTheDataDirectory(t *testing.T) 
 }
 
 func TestOnDiskStateMachineCatchesUpFromAPeer(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for _, loss := range []string{"nothing", "machine", "checkpoints", "everything"} {
 		t.Run(loss, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/native/synod/internal/lab"
 )
@@ -76,6 +77,7 @@ func TestLibraryRowStatesNoOutcomeBesideItsTitle(t *testing.T) {
 }
 
 func TestWordsSearchTheLibrary(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	require.Equal(t, "L-08", listedIDs(t, "Livelock")[0])
 	require.Equal(t, "K-15", listedIDs(t, "k15")[0])
