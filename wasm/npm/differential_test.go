@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -58,6 +59,8 @@ func compareClasses(t *testing.T, dir string, first int) (all []comparison) {
 	}
 	d := newDurableHost(t, generate(0), "OBJECTS")
 	defer d.kill()
+	// One request makes all the calls of a seed, and the seeds share one thread.
+	d.timeout = 5 * time.Minute
 	all = compareSeeds(d, first)
 	if t.Failed() {
 		return all

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,6 +44,7 @@ type durableHost struct {
 	dir     string
 	binding string
 	v8Flags []string
+	timeout time.Duration // of a request; 0 means a minute
 	cmd     *exec.Cmd
 	port    atomic.Int64
 }
@@ -103,7 +105,7 @@ func (d *durableHost) kill() {
 var workerdTransport = &http.Transport{IdleConnTimeout: 500 * time.Millisecond}
 
 func (d *durableHost) request(method, path, body string) (string, error) {
-	client := &http.Client{Timeout: time.Minute, Transport: workerdTransport}
+	client := &http.Client{Timeout: cmp.Or(d.timeout, time.Minute), Transport: workerdTransport}
 	r, err := testenv.Fetch(context.Background(), client, method,
 		fmt.Sprint("http://127.0.0.1:", d.port.Load(), path), body)
 	if err == nil && r.Status != http.StatusOK {
