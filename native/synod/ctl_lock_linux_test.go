@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -21,12 +22,21 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// stubbornFamily is a script whose processes ignore SIGTERM. It prints its lock's key, and then the
-// IDs of itself, of a child in another session, and of an orphan.
-const stubbornFamily = `trap '' TERM; echo $ETCD_LOCK_KEY; echo $$
+// stubbornFamily is a script whose processes ignore SIGTERM. It prints the IDs of itself, of a
+// child in another session, and of an orphan.
+const stubbornFamily = `trap '' TERM; echo $$
 	setsid sh -c 'echo $$; exec sleep 600' &
 	(sleep 600 & echo $!)
 	wait`
+
+// mixedFamily adds a fourth process, which prints "asked" when it gets SIGTERM. That process prints
+// its ID only once it has set the trap, so that a test cannot suspend it before.
+const mixedFamily = `sh -c 'trap "echo asked; exit" TERM; echo $$; sleep 600 & wait' & ` +
+	stubbornFamily
+
+// lockRunLimit is the time after which a run is killed. A test that waits in vain for its output then
+// fails at that line, instead of using up the timeout of the whole package.
+const lockRunLimit = 5 * waitLimit
 
 // A lockRun is a run of `synod ctl lock` with a script.
 type lockRun struct {
@@ -42,7 +52,9 @@ func lockCommandLine(t *testing.T, endpoints string, ttl int, script string) *ex
 	if signal.Ignored(os.Interrupt) {
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	}
-	c := synod(t.Context(), "ctl", "lock", "job", "--endpoint", endpoints, "--dial-timeout", "1m",
+	ctx, cancel := context.WithTimeout(t.Context(), lockRunLimit)
+	t.Cleanup(cancel)
+	c := synod(ctx, "ctl", "lock", "job", "--endpoint", endpoints, "--dial-timeout", "1m",
 		"--command-timeout", "10s", "--ttl", strconv.Itoa(ttl), "--", "sh", "-c", script)
 	c.Env = append(c.Env, "GORACE=atexit_sleep_ms=0")
 	return c
@@ -107,6 +119,16 @@ func anyIsRunning(ids ...int) bool {
 	return false
 }
 
+// countRunning returns a script that prints how many of some processes are running. It does not count
+// zombies, because a suspended synod cannot collect those that it has adopted.
+func countRunning(ids []int) string {
+	script := "cat"
+	for _, id := range ids {
+		script += fmt.Sprintf(" /proc/%d/stat", id)
+	}
+	return script + ` | awk '$3 != "Z" { count++ } END { print count + 0 }'`
+}
+
 func TestLockPassesOnInputTokenAndExitCode(t *testing.T) {
 	t.Parallel()
 	c := newLoneNode(t)
@@ -136,10 +158,8 @@ func TestLockStopsItsCommandBeforeTheNextHolderStarts(t *testing.T) {
 	// SIGTERM comes 1/8 of the TTL before the lock can expire, and SIGKILL 1/32. Both margins must
 	// outlast a stall of a busy machine.
 	const ttl = 40
-	first := startLock(t, c.addrs[follower-1].client, ttl,
-		`sh -c 'trap "echo asked; exit" TERM; sleep 600 & wait' & `+stubbornFamily)
-	first.line()
-	family := first.processes(3)
+	first := startLock(t, c.addrs[follower-1].client, ttl, mixedFamily)
+	family := first.processes(4)
 
 	next := startLock(t, c.addrs[follower%clusterSize].client, 60, "echo started")
 	require.NoError(t, c.nodes[follower-1].cmd.Process.Signal(syscall.SIGSTOP))
@@ -165,13 +185,8 @@ func TestSuspendedLockStopsItsCommandBeforeTheNextHolderStarts(t *testing.T) {
 		func(r *lockRun) { require.NoError(t, r.cmd.Process.Signal(syscall.SIGSTOP)) },
 	} {
 		endpoint := newLoneNode(t).addrs[0].client
-		first := startLock(t, endpoint, ttl,
-			`sh -c 'trap "echo asked; exit" TERM; sleep 600 & wait' & `+stubbornFamily)
-		first.line()
-		family := first.processes(3)
-		// The next holder counts the processes that are left when it starts.
-		next := startLock(t, endpoint, 60,
-			fmt.Sprintf("ls -d /proc/%d /proc/%d /proc/%d | wc -l", family[0], family[1], family[2]))
+		first := startLock(t, endpoint, ttl, mixedFamily)
+		next := startLock(t, endpoint, 60, countRunning(first.processes(4)))
 		suspend(first)
 		contests = append(contests, contest{first, next})
 	}
@@ -215,7 +230,8 @@ func TestLockKillsItsCommandWhenTheLockOrSynodIsGone(t *testing.T) {
 	}
 
 	for _, event := range []string{"revoke", "delete", "kill guard", "kill synod"} {
-		r := startLock(t, c.addrs[0].client, 3600, "echo $PPID; "+stubbornFamily)
+		r := startLock(t, c.addrs[0].client, 3600,
+			"echo $PPID; echo $ETCD_LOCK_KEY; "+stubbornFamily)
 		guard := r.processes(1)[0]
 		key := r.line()
 		family := r.processes(3)
