@@ -69,6 +69,9 @@ func (r *orderReader) begin() (inTime bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	// Once the command runs, the guard may be stopped before relay has had its first turn.
+	r.alarm.set(r.deadline.TerminateAt)
+
 	if systemClock() >= r.deadline.TerminateAt {
 		r.reportDeadline()
 		return false, nil
