@@ -148,7 +148,7 @@ func (f *restoreFlags) printOtherNodes(out io.Writer, n nodeSetup, others []paxo
 		fmt.Fprintln(out, "Unless a node has a folder, start it with --join and all nodes in --peers.")
 	}
 
-	fmt.Fprint(out, "Then make each a voter, from the administrator's machine:\n\n")
+	fmt.Fprint(out, "Then make each a voter, unless it is a replica. Run this on the administrator's machine:\n\n")
 	for _, id := range others {
 		fmt.Fprintf(out, "    synod member add %d --wait 10m\n", id)
 	}
