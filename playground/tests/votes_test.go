@@ -46,10 +46,10 @@ func TestTypedVotesGetARunThatCanBeContinued(t *testing.T) {
 	p.awaitText("h1", "A run from a question about votes")
 	p.settle()
 	p.requireNotBlank("votes-run.png")
-	events := p.eventCount()
 	p.click("#story", "Continue from here")
-	p.clickOn(`document.querySelector(".next-moves .delivery")`)
-	p.settle()
+	p.awaitChange()
+	events := p.eventCount()
+	p.change(desktop, firstDeliveryJS)
 	require.Greater(t, p.eventCount(), events)
 }
 
