@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -152,14 +151,6 @@ func startScraped(s *scraper, c *processCluster) *processCluster {
 func (c *processCluster) awaitHealthText(n int, text string) {
 	c.t.Helper()
 	c.eventually(text, func() bool { return strings.Contains(c.httpGet(n, "/healthz"), text) })
-}
-
-// lead makes a node the leader.
-func (c *processCluster) lead(n int) {
-	c.eventually(fmt.Sprint("node ", n, " to lead"), func() bool {
-		run(c.t, "member", "lead", strconv.Itoa(n), "--endpoint", c.addrs[n-1].client)
-		return c.leader() == n
-	})
 }
 
 // keepBusy calls work again and again on a few goroutines, until stop is called or the test ends.

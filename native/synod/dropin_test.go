@@ -274,8 +274,8 @@ func TestReportedRaftTermNeverDecreases(t *testing.T) {
 	}
 	put(t, client, "k", "v")
 	require.NoError(t, c.stop(3))
-	for _, leader := range []string{"1", "2", "1"} {
-		c.member(1, "lead", leader)
+	for _, leader := range []int{1, 2, 1} {
+		c.lead(leader)
 	}
 	c.start(3)
 	put(t, client, "k", "v")

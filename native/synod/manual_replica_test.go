@@ -18,7 +18,7 @@ func TestReplicaPageWorksWordForWord(t *testing.T) {
 	r := newManualRunner(t, 1, 2, 3, 4, 5, operatorHost)
 	atReplica := []string{"10.1.0.1", "10.0.0.4"}
 	r.deploy()
-	r.runCommand("deploy", "synod put greeting")
+	r.awaitInShell(r.find("deploy", "synod put greeting"))
 
 	r.runCommand("replica", "synod init --add --replica", atReplica...)
 	r.runCommand("replica", "scp -r node-4", atReplica...)
@@ -28,10 +28,12 @@ func TestReplicaPageWorksWordForWord(t *testing.T) {
 	r.retryCommand("curl -fsk https://10.0.0.4:2381/readyz")
 	require.NotContains(t, r.inShell("synod ctl member list"), "10.0.0.4:2379")
 	r.awaitFileOnReplica("/var/lib/synod/RECENCY")
+	// This takes three seconds, whereas the leader records a replica within half a second.
+	r.awaitInShell("synod status --can-stop 4")
 
 	r.nodes[4].stop()
 	r.awaitProblem("replica_away")
-	r.inShell("synod put greeting lost")
+	r.awaitInShell("synod put greeting lost")
 	require.Contains(t, r.inShell("! synod init --take-over 4 2>&1"), "node 1 still answers")
 	for n := 1; n <= 3; n++ {
 		r.nodes[n].stop()

@@ -293,6 +293,14 @@ func (c *processCluster) member(by int, args ...string) string {
 	return out
 }
 
+// lead makes a node the leader.
+func (c *processCluster) lead(n int) {
+	c.eventually(fmt.Sprint("node ", n, " to lead"), func() bool {
+		run(c.t, "member", "lead", strconv.Itoa(n), "--endpoint", c.addrs[n-1].client)
+		return c.leader() == n
+	})
+}
+
 // httpGet returns the body of a path on a node's HTTP port, or "" if the request fails.
 func (c *processCluster) httpGet(number int, path string) string {
 	return getWithTLS(c.tls, c.addrs[number-1].http, path)

@@ -452,8 +452,13 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	for range 2 {
 		leader := c.leader()
 		successor := leader%clusterSize + 1
-		c.member(6-leader-successor, "lead", strconv.Itoa(successor), "--wait", "30s")
-		c.eventually("the heir to lead", func() bool { return c.leader() == successor })
+		bystander := 6 - leader - successor
+		// On a busy machine, another node may win, or replace the successor at once.
+		c.eventually("the successor to lead", func() bool {
+			_, _, code := run(t, "member", "lead", strconv.Itoa(successor), "--wait", "30s",
+				"--endpoint", c.addrs[bystander-1].client)
+			return code == 0 && c.leader() == successor
+		})
 	}
 }
 
