@@ -69,11 +69,26 @@ func (r reader) follow(page string) int {
 		if isPost {
 			method = "POST"
 		}
-		output, _ := r.request(method, path, "") // some steps show an error
-		pattern := strings.ReplaceAll(regexp.QuoteMeta(shown), "…", "([-0-9a-f]{36}|[0-2])")
-		require.Regexp(r.t, "^"+pattern+"$", output, path)
+		r.requireOutput(method, path, shown)
 	}
 	return len(steps)
+}
+
+// requireOutput sends a step's request, and compares the answer with the one that the page shows.
+func (r reader) requireOutput(method, path, shown string) {
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(shown), "…", "([-0-9a-f]{36}|[0-2])")
+	want := regexp.MustCompile("^" + pattern + "$")
+
+	var output string
+	r.waitUntil(path+" to answer "+shown, func() bool {
+		var err error
+		output, err = r.request(method, path, "") // some steps show an error
+		// These steps depend on a status, which may miss a replica or the leader on a busy machine.
+		isRefusedCut := strings.HasSuffix(path, "/cut") && err != nil
+		isMiscount := strings.HasSuffix(path, "/reachable") && !want.MatchString(output)
+		return !isRefusedCut && !isMiscount
+	})
+	require.Regexp(r.t, want, output, path)
 }
 
 func TestServiceInTheReadmeWorksAsWritten(t *testing.T) {
