@@ -35,10 +35,11 @@ func TestDroppedPageOpensItsRunLessonOrTrace(t *testing.T) {
 	sender.change(desktop, pillJS("accept(0, v0)"), menuEntry("Drop"))
 
 	p := openShared(t, desktop, "#new")
+	p.keepToasts()
 	p.dropPage(sender.savePage())
-	p.awaitToast("Opened run.html")
 	p.awaitText(".changes", "is dropped")
 	require.Equal(t, sender.moment(), p.moment())
+	p.awaitText("#toast", "Opened run.html") // it must outlast the navigation
 
 	for _, saved := range []struct{ name, heading string }{
 		{"command-scenario", `Homework & "more"`},
@@ -49,6 +50,7 @@ func TestDroppedPageOpensItsRunLessonOrTrace(t *testing.T) {
 	} {
 		p.dropPage(releasedPage(t, saved.name))
 		p.awaitText("#story", saved.heading)
+		p.awaitText("#toast", "Opened run.html")
 	}
 }
 

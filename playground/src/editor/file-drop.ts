@@ -72,8 +72,10 @@ export async function openFile(app: App, file: File): Promise<void> {
     // The answers to one exercise look alike, so only the name shows that another has opened.
     const announce = () => app.session.toast(`Opened ${file.name}.`);
     if (saved) {
-      announce();
-      return await followLink(app, saved);
+      await followLink(app, saved);
+      // A warning about the link matters more than the file's name.
+      if (!app.store.state.toast) announce();
+      return;
     }
     const bytes = new Uint8Array(await file.arrayBuffer());
     if (isRecording(bytes)) return await app.openTrace(bytes, file.name);
@@ -91,11 +93,16 @@ export async function openFile(app: App, file: File): Promise<void> {
   }
 }
 
-/** Opens the link that a file holds. */
+/** Opens the link that a file holds. By the time it returns, any earlier toast is dismissed. */
 export async function followLink(app: App, fragment: string): Promise<void> {
   // The address does not show a learner's moves or a large trace, so it may be this link already.
-  if (location.hash === fragment) await app.address.open();
-  else location.hash = fragment;
+  if (location.hash === fragment) {
+    app.session.dismissToast();
+    return await app.address.open();
+  }
+
+  location.hash = fragment;
+  await new Promise((resolve) => addEventListener("hashchange", resolve, { once: true }));
 }
 
 /**
