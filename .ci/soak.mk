@@ -61,6 +61,8 @@ soak/page: build
 	.ci/setup firefox
 	$(long) npm --prefix playground test
 	$(long) $(built) go test -parallel 4 -timeout 60m ./playground/...
+# With late frames, a test that reads the page too early fails here, instead of now and then in CI.
+	SYNOD_LATE=100 $(built) go test -count=1 -parallel 4 -timeout 60m ./playground/tests
 
 soak/wasm: build
 	.ci/setup
