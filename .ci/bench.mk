@@ -24,6 +24,7 @@ bench/watches:
 
 # Compare native/rsm with hashicorp/raft and dragonboat. This takes seven minutes.
 bench/rsm:
+	.ci/setup faults
 	go -C native/bench run ./rsm
 
 # Compare the exhaustive search with Spin.

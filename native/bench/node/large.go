@@ -154,7 +154,7 @@ func measureRestartTime(
 func slowestPutDuringSnapshots(
 	ctx context.Context, x *servers.Cluster, leader, keys int,
 ) (time.Duration, error) {
-	value := strings.Repeat("v", 8<<10)
+	value := strings.Repeat("v", 4<<10)
 	longest := time.Duration(0)
 	before := newestSnapshots(x)
 	isOld := func(name string) bool { return slices.Contains(before, name) }

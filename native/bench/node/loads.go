@@ -24,7 +24,7 @@ func (w workload) valueBytes() int {
 	switch w.kind {
 	case put100kBLoad:
 		return 100_000
-	case put1MBLoad:
+	case put1MBLoad, overwrite1MBLoad:
 		return 1_000_000
 	}
 	return len(smallValue)
@@ -38,6 +38,7 @@ const (
 	putLoad             = "put"
 	put100kBLoad        = "put, 100 kB"
 	put1MBLoad          = "put, 1 MB"
+	overwrite1MBLoad    = "put, 1 MB, overwriting"
 	readLoad            = "read"
 	pipelinedPutLoad    = "put, `/kv`" // etcd has no /kv endpoint and gets ordinary puts
 	updateLoad          = "update"
@@ -128,8 +129,9 @@ var (
 		{updateWatchListLoad, 100, 15_000, noWorseThan(3.1, 0.26)},
 	}
 	largeValueLoads = []workload{
-		{put100kBLoad, 10, 4000, synodToEtcdRatioGoals{metricCPU: {max: 0.5}}},
-		{put1MBLoad, 10, 400, synodToEtcdRatioGoals{metricCPU: {max: 0.5}}},
+		{put100kBLoad, 10, 4000, synodToEtcdRatioGoals{metricThroughput: {min: 2}}},
+		{put1MBLoad, 10, 400, synodToEtcdRatioGoals{metricThroughput: {min: 2}}},
+		{kind: overwrite1MBLoad, clients: 10, requests: 400},
 	}
 	slowDiskLoads = []workload{
 		{kind: putLoad, clients: 1, requests: 400},

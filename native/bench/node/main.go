@@ -28,7 +28,8 @@
 // load for /kv. The times include connecting, and so the TLS handshakes, which weigh more with a
 // small -scale. CPU time and allocations (go_memstats_mallocs_total) are totals of the three
 // servers. From 100 clients on, the load generator uses more CPU time than Synod's nodes. The 99th
-// percentiles vary the most between runs, and so does the rate of a single writer.
+// percentiles vary the most between runs, and so does the rate of a single writer. Before each load,
+// the command touches 3 GiB of memory, because a virtual machine may have returned it to its host.
 //
 // In the group kubernetes, each API server has one connection to its own node. A hundred clients
 // send 15,000 transactions that replace an object if its revision is unchanged. With watches, each
@@ -38,8 +39,9 @@
 // the run fails if one is missing. There are no conflicts, leases or compactions, and no TLS.
 //
 // The group values starts new clusters for each row, and sends 400 MB of random values under new
-// keys, so the CPU time includes snapshots. Most of that work is per byte: copying, system calls,
-// page faults and checksums. No single step dominates.
+// keys. Its last row instead overwrites 40 keys, and compacts the history twice a second, so only
+// there does Synod write snapshots. Most of the work is per byte: copying, system calls, page faults
+// and checksums. No single step dominates.
 //
 // In the group regions, a relay delays the traffic between the nodes, without loss or a limit on
 // the rate. Each client reaches one follower without delay, and sends 20 requests. The two systems

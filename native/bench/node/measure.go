@@ -120,6 +120,7 @@ func (b *bench) measureWorkload(
 	if err != nil {
 		return metricSample{}, err
 	}
+	servers.TouchMemory()
 	send = b.profiler.withCPUProfile(x, send)
 	if !slices.Contains(g.metrics, metricCPU) {
 		return send(ctx)

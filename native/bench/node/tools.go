@@ -34,10 +34,14 @@ var etcdBenchOutputPattern = regexp.MustCompile(`(?s)Requests/sec:\s+(\S+).* 99%
 
 func (b *bench) runEtcdBenchmark(ctx context.Context, x *servers.Cluster, leader int,
 	l workload) (s metricSample, err error) {
-	what := "put --key-size 8 --sequential-keys --key-space-size 100000 --val-size " +
-		strconv.Itoa(l.valueBytes())
-	if l.kind == readLoad {
+	what := "put --key-size 8 --sequential-keys --val-size " + strconv.Itoa(l.valueBytes())
+	switch l.kind {
+	case readLoad:
 		what = "range " + keyForReads
+	case overwrite1MBLoad:
+		what += " --key-space-size 40 --compact-interval 500ms --compact-index-delta 10"
+	default:
+		what += " --key-space-size 100000"
 	}
 	args := append(strings.Fields(what), x.ClientFlags()...)
 	out, err := commandOutput(ctx, filepath.Join(b.etcdBinDir, "benchmark"),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 // This file has the faults that slow a node down without stopping it.
@@ -42,7 +43,7 @@ func (r *round) losePackets(ctx context.Context) (func() error, error) {
 }
 
 func (r *round) delaySyncs(ctx context.Context) (func() error, error) {
-	return r.inject(ctx, r.SyncCalls(), fmt.Sprint("delay_exit=", slowSyncDelay.Microseconds()))
+	return r.inject(ctx, servers.SyncCalls(r.Name), fmt.Sprint("delay_exit=", slowSyncDelay.Microseconds()))
 }
 
 // starve lets the victims run only in short bursts, as a tight CPU limit does.

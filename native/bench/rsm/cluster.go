@@ -54,7 +54,7 @@ type cluster struct {
 
 // startCluster starts the nodes with their data under dir, which stop removes.
 func startCluster(
-	ctx context.Context, l consensusLibrary, dir string, processes int,
+	ctx context.Context, l consensusLibrary, dir string, where layout,
 ) (*cluster, error) {
 	peers, err := freeAddresses()
 	if err != nil {
@@ -66,7 +66,7 @@ func startCluster(
 	for i := range c.hosts {
 		wg.Go(func() {
 			config := NodeConfig{l.name, i + 1, filepath.Join(dir, strconv.Itoa(i+1)), peers}
-			if c.hosts[i], errs[i] = startHost(ctx, processes > 1); errs[i] == nil {
+			if c.hosts[i], errs[i] = startHost(ctx, l.name, where); errs[i] == nil {
 				errs[i] = c.hosts[i].Call("Host.Open", config, nil)
 			}
 		})

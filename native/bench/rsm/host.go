@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"slices"
 	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 // childProcessEnv is set in the environment of a child process that runs one node.
@@ -95,8 +97,8 @@ type hostRPCClient struct {
 	waitForExit func() error
 }
 
-func startHost(ctx context.Context, ownProcess bool) (*hostRPCClient, error) {
-	if !ownProcess {
+func startHost(ctx context.Context, library string, where layout) (*hostRPCClient, error) {
+	if where == oneProcess {
 		ours, theirs := net.Pipe()
 		done := make(chan error, 1)
 		go func() { done <- serveHostRPC(ctx, theirs) }()
@@ -106,7 +108,11 @@ func startHost(ctx context.Context, ownProcess bool) (*hostRPCClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	child := exec.CommandContext(ctx, program)
+	line := []string{program}
+	if where.syncDelay > 0 {
+		line = append(servers.DelaySyncs(library, where.syncDelay), program)
+	}
+	child := exec.CommandContext(ctx, line[0], line[1:]...)
 	child.Env = append(os.Environ(), childProcessEnv+"=1")
 	child.Stderr = os.Stderr
 	in, inErr := child.StdinPipe()

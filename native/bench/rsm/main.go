@@ -3,7 +3,8 @@
 //
 //	go -C native/bench run ./rsm    # or: make bench WHAT=rsm
 //
-// Each library runs three nodes, first in this process and then in three processes. The nodes
+// Each library runs three nodes, first in this process, then in three processes, and then in three
+// whose syncs strace makes a millisecond longer, as on a typical cloud disk. The nodes
 // communicate over loopback TCP and sync their logs before they acknowledge a command. A fixed
 // number of goroutines submit commands at the leader, and each waits for one command to be applied
 // before it submits the next.
@@ -30,11 +31,12 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 // comparedLibraries lists the libraries to compare, in the order of the table's rows.
@@ -47,8 +49,19 @@ var comparedLibraries = []consensusLibrary{
 // synodLibraryName is the name of the library that the table compares with each of the others.
 const synodLibraryName = "synod"
 
-// clusterProcessCounts lists the numbers of processes in which a cluster can run.
-var clusterProcessCounts = [...]int{1, clusterSize}
+// A layout describes where the nodes of a cluster run.
+type layout struct {
+	processes int           // 1 or clusterSize
+	syncDelay time.Duration // added to each durable write; it needs a process for each node
+}
+
+var (
+	oneProcess        = layout{processes: 1}
+	separateProcesses = layout{processes: clusterSize}
+	slowDisks         = layout{processes: clusterSize, syncDelay: time.Millisecond}
+
+	layouts = [...]layout{oneProcess, separateProcesses, slowDisks}
+)
 
 // options holds the validated flags.
 type options struct {
@@ -98,6 +111,7 @@ func parseFlags() (o options, err error) {
 	outstanding := flag.String("outstanding", "1,64,1024",
 		"comma-separated `numbers` of outstanding commands")
 	separate := flag.String("separate", "64", "the same `numbers` for three processes")
+	delayed := flag.String("delayed", "1", "the same `numbers` for three processes whose syncs take 1 ms longer")
 	flag.Parse()
 
 	if flag.NArg() > 0 {
@@ -115,17 +129,17 @@ func parseFlags() (o options, err error) {
 		o.libraries = append(o.libraries, comparedLibraries[i])
 	}
 
-	for i, list := range []string{*outstanding, *separate} {
+	for i, list := range []string{*outstanding, *separate, *delayed} {
 		for _, field := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 			n, err := strconv.Atoi(field)
 			if err != nil || n < 1 {
 				return o, fmt.Errorf("%q is not a positive number of commands", field)
 			}
-			o.loadConfigs = append(o.loadConfigs, loadConfig{clusterProcessCounts[i], n})
+			o.loadConfigs = append(o.loadConfigs, loadConfig{layouts[i], n})
 		}
 	}
 	if len(o.loadConfigs) == 0 {
-		return o, errors.New("-outstanding and -separate are both empty")
+		return o, errors.New("-outstanding, -separate and -delayed are all empty")
 	}
 
 	return o, nil
@@ -147,8 +161,8 @@ func compareLibraries(ctx context.Context, w io.Writer, o *options) error {
 		fmt.Fprintln(os.Stderr, "round", round+1)
 		for k := range o.libraries {
 			l := o.libraries[(k+round)%len(o.libraries)]
-			for _, processes := range clusterProcessCounts {
-				if err := runLoads(ctx, l, processes, o, p, all); err != nil {
+			for _, where := range layouts {
+				if err := runLoads(ctx, l, where, o, p, all); err != nil {
 					return fmt.Errorf("%s, round %d: %w", l.name, round+1, err)
 				}
 			}
@@ -159,17 +173,17 @@ func compareLibraries(ctx context.Context, w io.Writer, o *options) error {
 }
 
 // runLoads starts a cluster, adds one sample of each load to the results, and stops the cluster.
-func runLoads(ctx context.Context, l consensusLibrary, processes int, o *options, p *profiler,
+func runLoads(ctx context.Context, l consensusLibrary, where layout, o *options, p *profiler,
 	all sampleTable,
 ) (err error) {
 	setups := slices.DeleteFunc(slices.Clone(o.loadConfigs), func(s loadConfig) bool {
-		return s.processes != processes
+		return s.layout != where
 	})
 	if len(setups) == 0 {
 		return nil
 	}
-	debug.FreeOSMemory() // Do not make this library collect the garbage of the previous one.
-	c, err := startCluster(ctx, l, filepath.Join(o.dataDir, l.name), processes)
+	servers.TouchMemory() // It also collects the garbage of the previous library.
+	c, err := startCluster(ctx, l, filepath.Join(o.dataDir, l.name), where)
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,11 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// A loadConfig is a load, and the number of processes in which the nodes run.
-type loadConfig struct{ processes, outstanding int }
+// A loadConfig is a load, and the layout of the cluster that takes it.
+type loadConfig struct {
+	layout
+	outstanding int
+}
 
 // A libraryAndLoad identifies one line of a table.
 type libraryAndLoad struct {
@@ -56,6 +59,9 @@ func printResults(w io.Writer, o *options, all sampleTable) {
 
 	fmt.Fprintln(w, "\nEach cell is the median of the rounds, with the lowest and the highest.")
 	for _, r := range rows {
+		reportIfMissed(w, r, all)
+	}
+	for _, r := range rows {
 		var failed Failures
 		for _, s := range all[r] {
 			failed.add(s.Failures)
@@ -69,15 +75,38 @@ func printResults(w io.Writer, o *options, all sampleTable) {
 	printLibraryVersions(w)
 }
 
+// rateGoals holds the least ratio of Synod's rate to that of every other library.
+var rateGoals = map[loadConfig]float64{
+	{oneProcess, 1024}: 1.3,
+	{slowDisks, 1}:     1.8,
+}
+
+// reportIfMissed prints a line if Synod misses its goal beside the library of a row.
+func reportIfMissed(w io.Writer, r libraryAndLoad, all sampleTable) {
+	ours := all[libraryAndLoad{synodLibraryName, r.loadConfig}]
+	if ours == nil || r.library == synodLibraryName {
+		return
+	}
+
+	ratios := make([]float64, len(ours))
+	for i, s := range ours {
+		ratios[i] = s.Rate / all[r][i].Rate
+	}
+	if ratio, goal := testenv.Median(ratios), rateGoals[r.loadConfig]; ratio < goal {
+		fmt.Fprintf(w, "MISSED: with %d outstanding, the rate relative to %s is %.3g, but should be at least %.3g\n",
+			r.outstanding, r.library, ratio, goal)
+	}
+}
+
 func printTableHeader(w io.Writer, columns ...string) {
-	fmt.Fprintf(w, "\n| Processes | Outstanding | %s |\n|%s\n", strings.Join(columns, " | "),
-		strings.Repeat("---|", 2+len(columns)))
+	fmt.Fprintf(w, "\n| Processes | Added to a sync | Outstanding | %s |\n|%s\n", strings.Join(columns, " | "),
+		strings.Repeat("---|", 3+len(columns)))
 }
 
 // printRow prints the figures of samples. Unless divisors is nil, it first divides each figure by
 // that of the same round in divisors.
 func printRow(w io.Writer, r libraryAndLoad, samples, divisors []Sample) {
-	fmt.Fprintf(w, "| %d | %d | %s |", r.processes, r.outstanding, r.library)
+	fmt.Fprintf(w, "| %d | %v | %d | %s |", r.processes, r.syncDelay, r.outstanding, r.library)
 	figures := []func(Sample) float64{
 		kiloCommandsPerSecond, p50Millis, p99Millis, cpuMicrosPerCommand,
 	}

@@ -20,10 +20,10 @@ func TestMain(m *testing.M) {
 
 func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 	for _, l := range comparedLibraries {
-		for _, processes := range []int{1, clusterSize} {
-			t.Run(fmt.Sprint(l.name, processes), func(t *testing.T) {
+		for _, where := range []layout{oneProcess, separateProcesses} {
+			t.Run(fmt.Sprint(l.name, where.processes), func(t *testing.T) {
 				t.Parallel()
-				c, err := startCluster(t.Context(), l, t.TempDir(), processes)
+				c, err := startCluster(t.Context(), l, t.TempDir(), where)
 				require.NoError(t, err)
 				defer func() { require.NoError(t, c.stop()) }()
 
@@ -42,7 +42,7 @@ func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 
 func TestThroughputRatiosCompareSamplesFromTheSameRound(t *testing.T) {
 	var b strings.Builder
-	printRow(&b, libraryAndLoad{"peer", loadConfig{3, 64}},
+	printRow(&b, libraryAndLoad{"peer", loadConfig{separateProcesses, 64}},
 		[]Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}}, []Sample{{Rate: 10}, {Rate: 5}, {Rate: 30}})
-	require.Contains(t, b.String(), "| 3 | 64 | peer | 3.0 (1.0–8.0) |")
+	require.Contains(t, b.String(), "| 3 | 0s | 64 | peer | 3.0 (1.0–8.0) |")
 }

@@ -157,7 +157,7 @@ func (cl *Cluster) commandLine(i int) []string {
 		line = append(line, "--replica")
 	}
 	if cl.SyncDelay > 0 {
-		line = append(cl.delaySyncs(), line...)
+		line = append(DelaySyncs(cl.Name, cl.SyncDelay), line...)
 	}
 	if cl.Hosts == nil {
 		return line
@@ -178,25 +178,6 @@ func (cl *Cluster) commandLine(i int) []string {
 	}
 
 	return slices.Concat(cl.Hosts[i].Prefix, line)
-}
-
-// delaySyncs returns the prefix of a command whose durable writes take SyncDelay longer. With -D,
-// the server remains this process's child. With --seccomp-bpf, its other calls run at full speed.
-func (cl *Cluster) delaySyncs() []string {
-	calls := cl.SyncCalls()
-	return []string{
-		"strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.DevNull,
-		"-e", "signal=none", "-e", "trace=" + calls,
-		"-e", "inject=" + calls + ":delay_exit=" + strconv.Itoa(int(cl.SyncDelay.Microseconds())),
-	}
-}
-
-// SyncCalls returns the system calls in which the program waits for its disk, as a list for strace.
-func (cl *Cluster) SyncCalls() string {
-	if cl.Name == "synod" { // its log has O_DSYNC, so a write includes the sync
-		return "fsync,fdatasync,pwrite64"
-	}
-	return "fsync,fdatasync"
 }
 
 func (cl *Cluster) serverArgs(i int, dir string) []string {

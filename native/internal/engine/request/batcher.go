@@ -10,7 +10,7 @@ const (
 	// maxBatchDelay bounds how long requests wait for others to join their batch.
 	maxBatchDelay = 2 * paxos.Time(time.Millisecond)
 	// MaxBatch is the size above which a batch gains no throughput.
-	MaxBatch = 128
+	MaxBatch = 340
 )
 
 // batcher batches requests in the way that Nagle's algorithm batches TCP segments. While the

@@ -3,7 +3,6 @@ package request
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -99,7 +98,7 @@ type Proposals struct {
 	clientID       uint64                 // this process's client ID in the log
 	lastSeq        uint64                 // the sequence number of its last command
 	answeredSeq    uint64                 // all commands up to this one have been answered
-	inFlight       map[uint64]*Proposal   // local commands that have a sequence number
+	inFlight       inFlightTable          // local commands that have a sequence number
 	fromPeers      map[frame.ID]*Proposal // commands forwarded by peers
 	numFromClients int                    // unanswered commands that have a waiter
 	lastExecuted   executionProgress
@@ -133,7 +132,6 @@ func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, mac
 		clients:         clients,
 		applyQueue:      machine,
 		storage:         s,
-		inFlight:        map[uint64]*Proposal{},
 		fromPeers:       map[frame.ID]*Proposal{},
 		unconfirmed:     map[frame.ID]base.Sender{},
 		noLeaderTimeout: paxos.Time(c.Config.LeaderWait()),
@@ -158,7 +156,7 @@ func newClientID(t *base.Turn, highest uint64, node paxos.NodeID) uint64 {
 }
 
 // Busy reports whether any command of this node has no answer yet.
-func (ps *Proposals) Busy() bool { return len(ps.inFlight) > 0 || ps.queue.count > 0 }
+func (ps *Proposals) Busy() bool { return ps.inFlight.count > 0 || ps.queue.count > 0 }
 
 // ClientsWait is like Busy, but ignores the commands of peers and of the node itself.
 func (ps *Proposals) ClientsWait() bool { return ps.numFromClients > 0 }
@@ -166,7 +164,7 @@ func (ps *Proposals) ClientsWait() bool { return ps.numFromClients > 0 }
 // Counts returns the numbers of queued commands, of local commands that have been given to a
 // leader, and of unfinished commands forwarded by peers.
 func (ps *Proposals) Counts() (queued, open, forwarded int) {
-	return ps.queue.count, len(ps.inFlight), len(ps.fromPeers)
+	return ps.queue.count, ps.inFlight.count, len(ps.fromPeers)
 }
 
 // Batching reports whether commands are held back to form a batch, and until when.
@@ -228,13 +226,13 @@ func (ps *Proposals) assignID(p *Proposal) {
 	if p.id.Client == 0 {
 		ps.lastSeq++
 		p.id = frame.ID{Client: ps.clientID, Seq: ps.lastSeq}
-		ps.inFlight[p.id.Seq] = p
+		ps.inFlight.add(p)
 	}
 }
 
 // findInFlight returns the unanswered command of this node with the given ID, or nil.
 func (ps *Proposals) findInFlight(id frame.ID) *Proposal {
-	if p := ps.inFlight[id.Seq]; p != nil && p.id == id {
+	if p := ps.inFlight.get(id.Seq); p != nil && p.id == id {
 		return p
 	}
 	return nil
@@ -335,7 +333,7 @@ func (ps *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 		}
 		// If the command was sent only once, it was never executed, so retry it with a new ID.
 		if !p.inDoubt && p.state != proposalQueued {
-			delete(ps.inFlight, id.Seq)
+			ps.inFlight.remove(id.Seq)
 			p.id = frame.ID{}
 			ps.requeue(p)
 			return
@@ -379,7 +377,7 @@ func (ps *Proposals) finishWith(p *Proposal, r *base.Result) {
 		return
 	}
 	ps.audit(p, r)
-	delete(ps.inFlight, p.id.Seq)
+	ps.inFlight.remove(p.id.Seq)
 	ps.queue.remove(p)
 	p.state = proposalAnswered
 	ps.clients.Commands.Add(-1)
@@ -438,7 +436,7 @@ func (ps *Proposals) Stop() {
 			ps.finish(p, nil, base.ErrStopped)
 		}
 	}
-	for _, p := range slices.SortedFunc(maps.Values(ps.inFlight), bySeq) {
+	for _, p := range slices.SortedFunc(ps.inFlight.all(), bySeq) {
 		ps.finish(p, nil, fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome))
 	}
 }

@@ -60,7 +60,7 @@ func oneForwardedProposal() (*Proposals, *Proposal) {
 	p := &Proposal{state: proposalForwarded, ballot: paxos.NewBallot(1, 1, 2)}
 	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
 	k.clientID, k.lastDispatched = 7, p
-	k.inFlight[p.id.Seq] = p
+	k.inFlight.add(p)
 	return k, p
 }
 
@@ -108,7 +108,7 @@ func TestAbandonedCommandIsNotResent(t *testing.T) {
 	network := new(queueingNetwork)
 	k.peers.SetNetwork(network)
 	k.CheckTimeouts(1)
-	require.Empty(t, k.inFlight)
+	require.Zero(t, k.inFlight.count)
 
 	withdrawal, err := frame.Decode(network.last)
 	require.NoError(t, err)
@@ -133,7 +133,7 @@ func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 	k, p := oneForwardedProposal()
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
 	require.Equal(t, []*Proposal{p}, slices.Collect(k.queue.all()))
-	require.Empty(t, k.inFlight)
+	require.Zero(t, k.inFlight.count)
 	k.assignID(p)
 	require.Greater(t, p.id.Client, uint64(7))
 

@@ -17,7 +17,7 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 	awaited := false
 	stranded := ps.strandedByDisk()
 	var silent []*Proposal
-	for _, p := range ps.inFlight {
+	for p := range ps.inFlight.all() {
 		awaited = awaited || (p.state == proposalForwarded && !p.urgent)
 		switch {
 		case p.state == proposalQueued: // scanQueue handles queued commands
@@ -35,7 +35,7 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 		ps.window.forgetCommands()
 	}
 
-	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
+	slices.SortFunc(silent, bySeq)
 	for _, p := range silent {
 		// Calling clientWaits again is safe, because its result can only change from true to false.
 		if stranded {
@@ -71,7 +71,7 @@ func (ps *Proposals) FollowLeader() (progressed bool) {
 		return false
 	}
 	ps.barrierBallot = ballot
-	for _, p := range ps.inFlight {
+	for p := range ps.inFlight.all() {
 		if p.state != proposalQueued && p.ballot != ballot {
 			ps.newLeaderBarrier = ps.reads.enqueueWithoutDeadline()
 			return true
@@ -88,7 +88,7 @@ func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
 func (ps *Proposals) retryAfterLeaderChange() {
 	ps.newLeaderBarrier = nil
 	var again []*Proposal
-	for _, p := range ps.inFlight {
+	for p := range ps.inFlight.all() {
 		if p.state != proposalQueued && p.ballot < ps.barrierBallot {
 			again = append(again, p)
 		}
