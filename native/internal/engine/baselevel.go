@@ -20,7 +20,7 @@ func (l *eventLoop) raiseToBaseLevel(now paxos.Time) (rising bool) {
 		return false
 	}
 	// One command is enough, so only the leader proposes it.
-	if l.replica.Role() != paxos.Leader {
+	if l.core.Role() != paxos.Leader {
 		return true
 	}
 

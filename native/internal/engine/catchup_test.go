@@ -11,8 +11,8 @@ import (
 )
 
 func (f *fixture) newCatchUpBuffer() *catchUpBuffer {
-	return &catchUpBuffer{replica: f.Replica, applyQueue: f.queue, peers: f.peers,
-		entryBuf: make([]paxos.Entry, 16), drainReplica: f.drain,
+	return &catchUpBuffer{core: f.Core, applyQueue: f.queue, peers: f.peers,
+		entryBuf: make([]paxos.Entry, 16), drainCore: f.drain,
 		nodeOverloaded: func() bool { return false }}
 }
 
@@ -29,8 +29,8 @@ func TestCatchUpBufferDropsDuplicateAndOutOfOrderMessages(t *testing.T) {
 	bufferSlots(b, 5, 9)
 	require.Len(t, b.messages, 1)
 	bufferSlots(b, 3, 6) // overlaps, but brings new slots
-	b.deliverToReplica(f.Turn.Now)
-	require.EqualValues(t, 5, f.Replica.Prefix())
+	b.deliverToCore(f.Turn.Now)
+	require.EqualValues(t, 5, f.Core.Prefix())
 	require.Zero(t, b.bytes)
 }
 
@@ -46,35 +46,35 @@ func TestCatchUpBufferDeliversNothingWhileTheNodeIsTooBusy(t *testing.T) {
 	b, overloaded := f.newCatchUpBuffer(), true
 	b.nodeOverloaded = func() bool { return overloaded }
 	bufferSlots(b, 1, 4)
-	b.deliverToReplica(f.Turn.Now)
-	require.Zero(t, f.Replica.Prefix())
+	b.deliverToCore(f.Turn.Now)
+	require.Zero(t, f.Core.Prefix())
 	overloaded = false
-	b.deliverToReplica(f.Turn.Now)
-	require.EqualValues(t, 3, f.Replica.Prefix())
+	b.deliverToCore(f.Turn.Now)
+	require.EqualValues(t, 3, f.Core.Prefix())
 }
 
 func TestCatchUpBufferRetriesDeliveryOnlyAfterProgressOrADuplicate(t *testing.T) {
 	f := newFixture(t)
 	b, offers := f.newCatchUpBuffer(), 0
-	b.drainReplica = func() { offers++ } // the replica's window fills up
+	b.drainCore = func() { offers++ } // the core's window fills up
 	for lo := paxos.Slot(1); lo <= 96; lo += 16 {
 		bufferSlots(b, lo, lo+16)
 	}
-	b.deliverToReplica(f.Turn.Now)
+	b.deliverToCore(f.Turn.Now)
 	require.NotEmpty(t, b.messages)
 
 	offers = 0
-	b.deliverToReplica(f.Turn.Now)
+	b.deliverToCore(f.Turn.Now)
 	require.Zero(t, offers)
 	bufferSlots(b, 1, 2)
-	b.deliverToReplica(f.Turn.Now)
+	b.deliverToCore(f.Turn.Now)
 	require.Equal(t, 1, offers)
 
 	f.drain()
-	f.Replica.Persisted(f.Replica.Written())
+	f.Core.Persisted(f.Core.Written())
 	f.drain()
-	b.deliverToReplica(f.Turn.Now)
-	require.EqualValues(t, 96, f.Replica.Prefix())
+	b.deliverToCore(f.Turn.Now)
+	require.EqualValues(t, 96, f.Core.Prefix())
 }
 
 func TestCatchUpFetchesOnlyFromTheFirstPeerThatCanAnswer(t *testing.T) {

@@ -33,12 +33,13 @@
 //	base       configuration, the loop's context, errors, jobs, and the interfaces Machine and Env
 //	frame      the messages between nodes
 //	member     computing the configuration after a membership change; membership plans
-//	recording  a replica that records its inputs
+//	recording  a core that records its inputs
 //
 // # Terms
 //
 //   - A turn is one iteration of the event loop.
-//   - To drain the replica is to collect and act on its output.
+//   - The core is the node's paxos.Replica, which holds the state of the protocol.
+//   - To drain the core is to collect and act on its output.
 //   - The genesis is the configuration with which a cluster was bootstrapped, and the founders are
 //     its initial members.
 //   - An era is the sequence number of a configuration.
@@ -52,7 +53,7 @@
 // # The event loop
 //
 // The loop never blocks. Its inputs are frames from peers, client requests, finished jobs and timer
-// ticks, and they collect in one bounded inbox. A turn takes all inputs and drains the replica
+// ticks, and they collect in one bounded inbox. A turn takes all inputs and drains the core
 // once. Everything that arrived during the previous turn is therefore batched into one message per
 // peer, one log record and one sync.
 //
@@ -62,7 +63,7 @@
 //	             └──────────────────────────────────┘ (a finished job is an input)
 //
 // The loop passes each input to a component. Components share only a [base.Context]: the
-// configuration, the turn, the replica and the counters. Every other dependency is passed to them
+// configuration, the turn, the core and the counters. Every other dependency is passed to them
 // in newEventLoop (lifecycle.go), so a test can build one without a loop.
 //
 // Anything that may block runs as a [base.Job], including all disk I/O and all calls of the state
@@ -82,7 +83,7 @@
 // # Where to look
 //
 //	choosing the goroutine that runs a turn   inbox.go               runEventLoopOnCaller
-//	taking inputs and draining the replica    loop.go                runTurn
+//	taking inputs and draining the core    loop.go                runTurn
 //	routing a peer's frame to its component   receive.go             dispatchFrame
 //	batching requests                         request/batcher.go     shouldWait
 //	deciding whose command is next            request/queue.go       next
@@ -109,7 +110,7 @@
 //	reading old log entries for a peer        storage/supply.go      readCatchUpData
 //	flow control for a peer's catch-up        storage/stream.go      onFetch
 //	asking only one peer for entries          peer/fetches.go        Drops
-//	buffering those entries at the receiver   catchup.go             deliverToReplica
+//	buffering those entries at the receiver   catchup.go             deliverToCore
 //	scanning files for damage                 storage/scrub.go       verifyNextChunk
 //	rewriting damaged files from memory       storage/repair.go      advanceFileReplacement
 //	fetching lost data from peers at startup  salvage.go             beginLogSalvage
@@ -222,9 +223,9 @@
 // # Replicas
 //
 // A node with Config.Replica is a learner on purpose, and says so in its handshake. Package paxos
-// knows nothing of that, and its type Replica is unrelated. The leader refuses to give such a node a
-// vote, and records it among the plans, so that every node misses it while it is away. A node under
-// a voter's number never counts as a replica, whatever it says.
+// knows nothing of that. The leader refuses to give such a node a vote, and records it among the
+// plans, so that every node misses it while it is away. A node under a voter's number never counts as
+// a replica, whatever it says.
 //
 // Nothing waits for a replica. Its round trips do not size the window of commands, it blocks no
 // feature level, the log that is kept for it is bounded, and no node that has a leader catches up

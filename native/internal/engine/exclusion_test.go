@@ -18,7 +18,7 @@ import (
 func (f *fixture) newMemberRemovals() (*memberRemovalTracker, *[]member.Removal) {
 	roster := peer.NewRoster(f.Config, f.storage.Log.ID(), 1)
 	var proposed []member.Removal
-	k := &memberRemovalTracker{cfg: f.Config, loopTurn: f.Turn, replica: f.Replica,
+	k := &memberRemovalTracker{cfg: f.Config, loopTurn: f.Turn, core: f.Core,
 		applyQueue: f.queue, storage: f.storage, peers: f.peers, roster: roster,
 		onChange: func() {},
 		propose:  func(r member.Removal) { proposed = append(proposed, r) }}
@@ -116,7 +116,7 @@ func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
 	m := chosenMessage(1, 5)
 	m.Entries[1] = paxos.Entry{Kind: paxos.Value, Client: 1}
-	f.Replica.Receive(f.Turn.Now, m)
+	f.Core.Receive(f.Turn.Now, m)
 	f.drain()
 	require.Len(t, k.chosenEntriesAllowedFor(4, 1, m.Entries), 2)
 	require.Empty(t, k.chosenEntriesAllowedFor(4, 4, m.Entries[3:]))

@@ -28,7 +28,7 @@ const firstSnapshotPatience = paxos.Time(2 * time.Second)
 // Snapshot and Restore may never have run.
 type firstSnapshot struct {
 	cfg         *base.Config
-	replica     *recording.Replica
+	core        *recording.Core
 	applyQueue  *apply.Queue
 	storage     *storage.Storage
 	peers       *peer.Peers
@@ -54,7 +54,7 @@ type firstSnapshot struct {
 	awaitPeersUntil paxos.Time
 }
 
-// begin is called when the replica starts.
+// begin is called when the core starts.
 func (s *firstSnapshot) begin() {
 	s.machine, _ = s.cfg.Codec.(base.UserMachine)
 	if s.applyQueue.Disk != nil { // its own files record the state
@@ -87,12 +87,12 @@ func (s *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 		s.hashChecker.Replay.NoteJoining()
 		// The group may not have used any slot yet, and a snapshot needs one.
 		mayPropose := now >= s.proposeAt && s.proposals.InternalIdle()
-		if s.replica.LiveLeader() != paxos.NoNode && s.peers.LongestPrefix() == 0 && mayPropose {
+		if s.core.LiveLeader() != paxos.NoNode && s.peers.LongestPrefix() == 0 && mayPropose {
 			s.proposeAt = now + base.StatusPeriod
 			s.proposals.AddNoops(1)
 		}
 		return true
-	case s.replica.Prefix() == 0:
+	case s.core.Prefix() == 0:
 	case s.storage.Files.Inventory().Newest != 0:
 		s.hashChecker.Replay.Trust()
 		if now >= s.awaitPeersUntil || s.foundersHaveBegun() {
@@ -102,14 +102,14 @@ func (s *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 		// A checkpoint copies nothing. It lets the node notice that its database is lost, and ask
 		// a peer for the data instead of applying the log to an empty one. That is of no
 		// use if the peer's snapshot has no bytes.
-		if members := s.replica.Era().Members; members.Voters().Len() > 1 {
+		if members := s.core.Era().Members; members.Voters().Len() > 1 {
 			s.checkpointProbe.start(s.machine, s.applyQueue, s.loopTurn)
 		}
 		if s.checkpointProbe.finished && !s.checkpointProbe.empty {
 			first.Freeze = s.machine.FreezeFirst
 		}
 	case s.founded, s.requested && s.replayIsConfirmed(),
-		s.hashChecker.Results.None() && s.applyQueue.Applied == s.replica.Prefix():
+		s.hashChecker.Results.None() && s.applyQueue.Applied == s.core.Prefix():
 		s.hashChecker.Replay.Trust()
 		first.Freeze = s.machine.FreezeFirst
 		if s.founded && s.awaitPeersUntil == 0 {
@@ -149,10 +149,10 @@ func (s *firstSnapshot) isInitialState() bool {
 // foundersHaveBegun reports whether the other founders know of a chosen slot. Their first snapshots
 // then precede the first command too, so corrected code can still compute all their results again.
 func (s *firstSnapshot) foundersHaveBegun() bool {
-	members := s.replica.Members()
+	members := s.core.Members()
 	others := members.Voters().Without(s.cfg.Node)
 	for id := others.Next(0); id != paxos.NoNode; id = others.Next(id + 1) {
-		if chosen, _ := s.replica.Heard(id); chosen == 0 {
+		if chosen, _ := s.core.Heard(id); chosen == 0 {
 			return false
 		}
 	}

@@ -45,8 +45,8 @@ func newFixture(t *testing.T) *fixture {
 	f.storage, err = storage.Open(f.Context, f.queue, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, f.storage.Log.Close()) })
-	require.NoError(t, f.Replica.Open(cfg.Core(*f.genesis(1, 2, 3), diskOf(1), 0)))
-	f.Replica.Start(f.Turn.Now)
+	require.NoError(t, f.Core.Open(cfg.Core(*f.genesis(1, 2, 3), diskOf(1), 0)))
+	f.Core.Start(f.Turn.Now)
 	f.drain()
 	f.peers = peer.NewPeers(f.Context, diskOf(1))
 	f.peers.SetNetwork(f.network)
@@ -72,16 +72,16 @@ func (f *fixture) connect(id paxos.NodeID, disk paxos.DiskID) {
 	f.peers.NoteHello(&h)
 }
 
-// becomeLeader holds an election between node 1 and a replica of node 2.
+// becomeLeader holds an election between node 1 and a core of node 2.
 func (f *fixture) becomeLeader(t *testing.T) {
 	cfg := *f.Config
 	cfg.Node = 2
 	cfg.Election *= 4 // so that node 1 stands first
-	voter := base.NewContext(&cfg).Replica
+	voter := base.NewContext(&cfg).Core
 	require.NoError(t, voter.Open(cfg.Core(*f.genesis(1, 2, 3), diskOf(2), 0)))
 	voter.Start(f.Turn.Now)
 
-	step := func(from, to *recording.Replica, receiver paxos.NodeID) {
+	step := func(from, to *recording.Core, receiver paxos.NodeID) {
 		from.Tick(f.Turn.Now)
 		out := from.Drain()
 		for _, m := range out.Send {
@@ -93,10 +93,10 @@ func (f *fixture) becomeLeader(t *testing.T) {
 			from.Persisted(out.Write[len(out.Write)-1].LSN)
 		}
 	}
-	for ; f.Replica.Role() != paxos.Leader; f.Turn.Now += second / 100 {
+	for ; f.Core.Role() != paxos.Leader; f.Turn.Now += second / 100 {
 		require.Less(t, f.Turn.Now, 30*second, "node 1 is not elected")
-		step(f.Replica, voter, 2)
-		step(voter, f.Replica, 1)
+		step(f.Core, voter, 2)
+		step(voter, f.Core, 1)
 	}
 }
 

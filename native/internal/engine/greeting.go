@@ -23,7 +23,7 @@ func (g *greeter) noteHeartbeat(m *paxos.Message) {
 	g.waiting = g.waiting.Without(m.To)
 }
 
-// greetNewPeers runs after the replica's output has been sent, which may include a new heartbeat or
+// greetNewPeers runs after the core's output has been sent, which may include a new heartbeat or
 // the end of this node's leadership.
 func (l *eventLoop) greetNewPeers() {
 	waiting := l.greeter.waiting
@@ -34,7 +34,7 @@ func (l *eventLoop) greetNewPeers() {
 
 	// A heartbeat of an earlier term could lead the node to a deposed leader, or order it to campaign.
 	m := l.greeter.heartbeat
-	if l.replica.Role() != paxos.Leader || m.Ballot != l.replica.Ballot() {
+	if l.core.Role() != paxos.Leader || m.Ballot != l.core.Ballot() {
 		return
 	}
 	waiting &^= l.peers.Excluded()

@@ -20,7 +20,7 @@ func TestBootstrapRepeatsAHandshakeThatIsStillInFlight(t *testing.T) {
 		}
 		require.False(t, bootstrap.Announce(), "the genesis is not durable yet")
 
-		f.Replica.Persisted(f.Replica.Written())
+		f.Core.Persisted(f.Core.Written())
 		require.Equal(t, inFlight, bootstrap.Announce())
 		require.NotZero(t, roster.BeginHandshake().ClusterID)
 		require.False(t, bootstrap.Announce())

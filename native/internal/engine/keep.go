@@ -46,7 +46,7 @@ func (n *Node) Keep(ctx context.Context, id paxos.NodeID) (err error) {
 // tryToKeep takes the next step of Keep, and returns nil if none is left.
 func (l *eventLoop) tryToKeep() error {
 	switch {
-	case !l.replica.IsOpen(): // its probation has not been loaded yet
+	case !l.core.IsOpen(): // its probation has not been loaded yet
 		return base.ErrNotReady
 	case l.succession.Replaced():
 		return l.tryToUndoStop()

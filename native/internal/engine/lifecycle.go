@@ -79,7 +79,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 			"nodes", strings.Trim(fmt.Sprint(lost), "[]"))
 	}
 
-	l.flightRecorder = l.traceEvents.BeginFlight(l.replica, l.storage)
+	l.flightRecorder = l.traceEvents.BeginFlight(l.core, l.storage)
 	return n, nil
 }
 
@@ -98,7 +98,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l = &eventLoop{
 		cfg:         cfg,
 		currentTurn: c.Turn,
-		replica:     c.Replica,
+		core:        c.Core,
 		counters:    c.Counters,
 		inbox:       n.inbox,
 		spareBatch:  new(inputBatch),
@@ -107,7 +107,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	}
 	l.cancel, l.stopped, l.stateMachine = n.stop, n.stopped.Done(), m
 	l.onLoopFinished = func(err error) { cfg.Env.Go(func() { n.releaseResources(err) }) }
-	l.replica.Observer = cfg.Observer
+	l.core.Observer = cfg.Observer
 	// keeps message numbers in traces distinct across restarts
 	l.messageSeq = l.currentTurn.Random.Uint32()
 	l.applyQueue = apply.NewQueue(c, m)
@@ -131,17 +131,17 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 		l.installSnapshot)
 
 	l.catchUp = &catchUpBuffer{
-		replica:        c.Replica,
+		core:           c.Core,
 		applyQueue:     l.applyQueue,
 		peers:          l.peers,
 		entryBuf:       l.entryBuf,
-		drainReplica:   l.drainReplicaOutput,
+		drainCore:      l.drainCoreOutput,
 		nodeOverloaded: l.overloaded,
 	}
 	l.memberRemovals = &memberRemovalTracker{
 		cfg:        cfg,
 		loopTurn:   c.Turn,
-		replica:    c.Replica,
+		core:       c.Core,
 		applyQueue: l.applyQueue,
 		storage:    l.storage,
 		peers:      l.peers,
@@ -164,7 +164,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.recency = request.NewRecency(c, l.reads, l.storage)
 	l.firstSnapshot = &firstSnapshot{
 		cfg:         cfg,
-		replica:     c.Replica,
+		core:        c.Core,
 		applyQueue:  l.applyQueue,
 		storage:     l.storage,
 		peers:       l.peers,
@@ -227,10 +227,10 @@ func (n *Node) networkConfig() wire.Config {
 	}
 }
 
-// replayLog replays the log, which restores the replica's promises and votes and executes the
+// replayLog replays the log, which restores the core's promises and votes and executes the
 // chosen commands again. If the log is empty, the node begins to bootstrap or join a cluster.
 func (l *eventLoop) replayLog() error {
-	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
+	if err := l.core.RecordTo(l.cfg.Record); err != nil {
 		return err
 	}
 
@@ -251,13 +251,13 @@ func (l *eventLoop) replayLog() error {
 		return l.storage.AdmitMachine(false) // a salvage ends with a checkpoint
 	}
 
-	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.hasNoPeers()); err != nil {
+	if err := l.storage.AdmitMachine(l.core.IsOpen() && l.hasNoPeers()); err != nil {
 		return err
 	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
 	l.hashChecker.FinishReplay()
 
-	founded := l.replica.IsOpen()
+	founded := l.core.IsOpen()
 	if !founded {
 		if err := peer.CheckFounders(l.cfg, l.storage.Log); err != nil {
 			return err
@@ -276,7 +276,7 @@ func (l *eventLoop) replayLog() error {
 	if founded {
 		l.bootstrap.Begin(l.storage.Genesis)
 		l.bootstrap.Resume()
-		l.startReplica()
+		l.startCore()
 		return nil
 	}
 
@@ -287,7 +287,7 @@ func (l *eventLoop) replayLog() error {
 			return err
 		}
 	}
-	return l.openNewReplica(genesis)
+	return l.openNewCore(genesis)
 }
 
 // shutdownState is the shutdown state of the event loop. The loop keeps running until its last
@@ -355,9 +355,9 @@ func (l *eventLoop) failPendingRequests() {
 
 	// Record on disk which slots are chosen, so that the next start executes everything that this
 	// process has executed.
-	if l.err == nil && l.replica.IsOpen() {
-		l.replica.WritePrefix()
-		l.queueRecords(l.replica.Drain())
+	if l.err == nil && l.core.IsOpen() {
+		l.core.WritePrefix()
+		l.queueRecords(l.core.Drain())
 		l.storage.Journal.Retry()
 		l.hashChecker.SaveResults(l.applyQueue.Applied, l.applyQueue.Summary.Level)
 	}

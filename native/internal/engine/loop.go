@@ -19,13 +19,13 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// eventLoop is the event loop: the replica together with the components that handle its output.
+// eventLoop is the event loop: the core together with the components that handle its output.
 // Only the goroutine that is running the current iteration may use it. The components do not refer
 // back to the loop.
 type eventLoop struct {
 	cfg         *base.Config
 	currentTurn *base.Turn
-	replica     *recording.Replica // open once the cluster's initial configuration is known
+	core        *recording.Core // open once the cluster's initial configuration is known
 	counters    *base.Counters
 	inbox       *inbox
 	network     base.Network
@@ -77,10 +77,10 @@ type eventLoop struct {
 	writeRecordingJob base.Job // writes the file of Config.Record
 
 	timer                base.Timer
-	leaderSeenAt         paxos.Time // when a leader was last known, or else when the replica started
+	leaderSeenAt         paxos.Time // when a leader was last known, or else when the core started
 	timerAt              paxos.Time
 	timerSetAt           paxos.Time   // when the last turn began, before which the timer cannot be late
-	nextTickAt           paxos.Time   // when the replica needs its next Tick
+	nextTickAt           paxos.Time   // when the core needs its next Tick
 	checkTimeoutsAt      paxos.Time   // when the deadlines of requests are checked next
 	reportStatusAt       paxos.Time   // when reportStatus runs next
 	messageSeq           uint32       // the sequence number of the last message sent
@@ -97,7 +97,7 @@ func (l *eventLoop) sharedDependencies() base.Context {
 	return base.Context{
 		Config:   l.cfg,
 		Turn:     l.currentTurn,
-		Replica:  l.replica,
+		Core:     l.core,
 		Counters: l.counters,
 	}
 }
@@ -160,7 +160,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	l.noteLateTimer(now)
 
 	// This comes first, so that no request is answered after an executed stop has gone unnoticed.
-	if l.replica.IsOpen() && l.succession.Work(l.applyQueue.Summary.Memo, l.readiness.CaughtUp()) {
+	if l.core.IsOpen() && l.succession.Work(l.applyQueue.Summary.Memo, l.readiness.CaughtUp()) {
 		l.reportStatusAt = 0
 	}
 
@@ -184,9 +184,9 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.flightRecorder.NoteActivity()
 
 		if l.salvage != nil {
-			continue // the replica is not open, but the cluster is already bootstrapped
+			continue // the core is not open, but the cluster is already bootstrapped
 		}
-		if err := l.openNewReplica(l.bootstrap.OnHello(&b.handshakes[i])); err != nil {
+		if err := l.openNewCore(l.bootstrap.OnHello(&b.handshakes[i])); err != nil {
 			return err
 		}
 	}
@@ -196,7 +196,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		}
 	}
 
-	if l.replica.IsOpen() {
+	if l.core.IsOpen() {
 		l.memberRemovals.proposeNextRemoval()
 	}
 	if l.salvage != nil {
@@ -213,8 +213,8 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.reads.CheckTimeouts(now)
 	}
 
-	if l.replica.IsOpen() {
-		l.driveReplica(now)
+	if l.core.IsOpen() {
+		l.driveCore(now)
 		l.greetNewPeers()
 		if l.rivals.Work(l.readiness.CaughtUp()) {
 			l.reportStatusAt = 0
@@ -243,18 +243,18 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	return nil
 }
 
-// driveReplica tells the replica how much of the log is durable and what time it is, and gives it
-// the pending requests. It then processes the replica's output.
-func (l *eventLoop) driveReplica(now paxos.Time) {
-	if durable := l.storage.Journal.Durable; durable > l.replica.Durable() {
-		l.replica.Persisted(durable)
+// driveCore tells the core how much of the log is durable and what time it is, and gives it
+// the pending requests. It then processes the core's output.
+func (l *eventLoop) driveCore(now paxos.Time) {
+	if durable := l.storage.Journal.Durable; durable > l.core.Durable() {
+		l.core.Persisted(durable)
 		l.traceEvents.Durable(durable)
 	}
 
 	l.quorumPairs.Share()
-	l.catchUp.deliverToReplica(now)
+	l.catchUp.deliverToCore(now)
 	if now >= l.nextTickAt {
-		l.replica.Tick(now)
+		l.core.Tick(now)
 	}
 	l.watchLeader(now)
 	levelRises := l.raiseToBaseLevel(now)
@@ -269,11 +269,11 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		l.peers.MeasureLinks()
 		l.proposals.Dispatch(now)
 		l.reads.Dispatch(now)
-		delivered := l.replica.AppliedTo()
-		l.drainReplicaOutput()
+		delivered := l.core.AppliedTo()
+		l.drainCoreOutput()
 		queued, _, _ := l.proposals.Counts()
 		retries := l.proposals.FollowLeader()
-		again = (l.replica.AppliedTo() != delivered && queued > 0) || l.reads.Released() || retries
+		again = (l.core.AppliedTo() != delivered && queued > 0) || l.reads.Released() || retries
 	}
 
 	l.logEndOfDoubt(now)
@@ -291,7 +291,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 
 // startBackgroundJobs lets each component start its background job.
 func (l *eventLoop) startBackgroundJobs() {
-	r := l.replica
+	r := l.core
 	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong() && !l.firstSnapshot.isInitialState()
 	l.catchUpSupplier.Work(l.peers.Connected)
 	l.startRecordingWrite()
@@ -332,7 +332,7 @@ func (l *eventLoop) startBackgroundJobs() {
 }
 
 func (l *eventLoop) startRecordingWrite() {
-	write := l.replica.NextWrite(l.currentTurn.Now, l.writeRecordingJob.Running())
+	write := l.core.NextWrite(l.currentTurn.Now, l.writeRecordingJob.Running())
 	if write == nil {
 		return
 	}
@@ -340,7 +340,7 @@ func (l *eventLoop) startRecordingWrite() {
 	l.writeRecordingJob = base.Job{
 		Kind: base.ExternalJob,
 		Work: func() { err = write() },
-		Done: func() error { l.replica.Wrote(err); return nil },
+		Done: func() error { l.core.Wrote(err); return nil },
 	}
 	l.currentTurn.Start(&l.writeRecordingJob)
 }
@@ -352,7 +352,7 @@ func (l *eventLoop) setTimer(g *batchingDelayFlags) {
 	g.reads, readsAt = l.reads.Batching()
 	at := min(l.nextTickAt, l.reportStatusAt, commandsAt, readsAt, l.peers.DueAt(),
 		l.storage.Summarizer.DueAt())
-	if l.replica.IsOpen() {
+	if l.core.IsOpen() {
 		at = min(at, l.applyQueue.DueAt(), l.leaderWatch.nextCheckAt)
 	}
 	hasRequests := l.proposals.Busy() || l.reads.Busy() || l.memberChanges.Busy() ||
@@ -367,12 +367,12 @@ func (l *eventLoop) setTimer(g *batchingDelayFlags) {
 	}
 }
 
-// drainReplicaOutput processes the replica's output until there is none left.
-func (l *eventLoop) drainReplicaOutput() {
+// drainCoreOutput processes the core's output until there is none left.
+func (l *eventLoop) drainCoreOutput() {
 	for more := true; more; {
 		var o *paxos.Output
 		o, more = l.applyQueue.Drain()
-		// The replica itself withholds messages that depend on a record that is not durable yet.
+		// The core itself withholds messages that depend on a record that is not durable yet.
 		// The messages in Send can therefore go out immediately, in parallel with the disk write.
 		for i := range o.Send {
 			if m := &o.Send[i]; m.Kind != paxos.Chosen || len(m.Entries) == 0 {
@@ -397,10 +397,10 @@ func (l *eventLoop) drainReplicaOutput() {
 		l.nextTickAt = o.WakeAt
 	}
 
-	l.traceEvents.Role(l.replica)
+	l.traceEvents.Role(l.core)
 }
 
-// queueRecords queues the records in the replica's output for the next write to the log.
+// queueRecords queues the records in the core's output for the next write to the log.
 func (l *eventLoop) queueRecords(o *paxos.Output) {
 	for i := range o.Write {
 		l.storage.Journal.Add(&o.Write[i])
@@ -441,13 +441,13 @@ func (l *eventLoop) installSnapshot(s *snapshot.State) error {
 	if l.stopping {
 		return nil
 	}
-	// The replica accepts a snapshot only right after its output has been processed. That output
+	// The core accepts a snapshot only right after its output has been processed. That output
 	// may include more chosen slots, so compare the slots afterwards.
-	l.drainReplicaOutput()
-	if s.Slot() <= l.replica.Prefix() {
+	l.drainCoreOutput()
+	if s.Slot() <= l.core.Prefix() {
 		return nil
 	}
-	if err := l.replica.Installed(&s.Record); err != nil {
+	if err := l.core.Installed(&s.Record); err != nil {
 		l.cfg.Logger.Error("cannot install a peer's snapshot", "err", err)
 		return nil
 	}
@@ -455,29 +455,29 @@ func (l *eventLoop) installSnapshot(s *snapshot.State) error {
 	l.leaderOutages.invalidateSoftState()
 	l.cfg.Logger.Info("a snapshot was installed", "slot", s.Slot())
 	l.traceEvents.Note("installs a snapshot")
-	l.drainReplicaOutput()
+	l.drainCoreOutput()
 	return nil
 }
 
-// openNewReplica opens and starts a new replica in the cluster whose initial configuration is g. It
+// openNewCore opens and starts a new core in the cluster whose initial configuration is g. It
 // does nothing if g is nil.
-func (l *eventLoop) openNewReplica(g *paxos.Genesis) error {
+func (l *eventLoop) openNewCore(g *paxos.Genesis) error {
 	if g == nil {
 		return nil
 	}
-	if err := l.storage.OpenReplica(g); err != nil {
+	if err := l.storage.OpenCore(g); err != nil {
 		return err
 	}
-	l.startReplica()
+	l.startCore()
 	id := g.ID()
 	l.cfg.Logger.Info("the cluster is bootstrapped", "cluster", hex.EncodeToString(id[:]))
 	return nil
 }
 
-// startReplica starts the replica, which is either new or has been restored from the log.
-func (l *eventLoop) startReplica() {
+// startCore starts the core, which is either new or has been restored from the log.
+func (l *eventLoop) startCore() {
 	l.bootstrap.Begin(l.storage.Genesis)
-	l.replica.Start(l.currentTurn.Now)
+	l.core.Start(l.currentTurn.Now)
 	l.leaderSeenAt = l.currentTurn.Now
 	l.rivals.Load()
 	l.succession.Load(l.storage, l.applyQueue.Summary.Memo)
@@ -486,7 +486,7 @@ func (l *eventLoop) startReplica() {
 	l.storage.ClearRestored()
 	l.firstSnapshot.begin()
 	l.nextTickAt = l.currentTurn.Now
-	l.leaderWatch = leaderWatch{watchdog: l.replica.NewWatchdog()}
+	l.leaderWatch = leaderWatch{watchdog: l.core.NewWatchdog()}
 	l.leaderOutages.startMeasuring(l.leaderWatch.watchdog.LongestTimeout())
 	l.applyNewConfiguration()
 	l.memberRemovals.refreshMemberPlans()
@@ -495,7 +495,7 @@ func (l *eventLoop) startReplica() {
 // applyNewConfiguration passes a new configuration to the components, and logs any change in
 // whether this node votes.
 func (l *eventLoop) applyNewConfiguration() {
-	if era := l.replica.Era(); era.Era != l.configNumber {
+	if era := l.core.Era(); era.Era != l.configNumber {
 		l.configNumber = era.Era
 		l.reportStatusAt = 0 // update the status at once
 		l.roster.Configure(era.Members)
@@ -529,7 +529,7 @@ func (l *eventLoop) reportStatus() {
 		return
 	}
 
-	if !l.replica.IsOpen() {
+	if !l.core.IsOpen() {
 		l.bootstrap.AskGenesis()
 	}
 
@@ -537,7 +537,7 @@ func (l *eventLoop) reportStatus() {
 	l.quorumPairs.NotePings(all)
 	l.addressBook.UpdateRoster()
 	l.hashChecker.SendHash(all, l.storage.Summarizer.Recorded)
-	if l.replica.IsOpen() {
+	if l.core.IsOpen() {
 		l.hashChecker.SaveResults(l.storage.Summarizer.Chosen(), l.applyQueue.Summary.Level)
 		l.lowSpace.broadcastSpaceStatus(all, l.leaderOutages.softStateRequestFlag())
 		l.storage.Snapshots.NoteConnections(l.peers.Connected())
@@ -551,7 +551,7 @@ func (l *eventLoop) reportStatus() {
 	s := l.statusReporter.Report(all)
 	l.addressBook.Save(s.Members)
 	l.bootstrap.ReportMembership(s.Members)
-	l.traceEvents.RecordContacts(l.replica, all)
+	l.traceEvents.RecordContacts(l.core, all)
 	l.recordConditions()
 
 	queued, open, _ := l.proposals.Counts()

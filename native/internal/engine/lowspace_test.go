@@ -115,9 +115,9 @@ func TestLeaderHeedsThePeersBudgetBesideAWitness(t *testing.T) {
 func TestFollowerRefusesWritesOnlyWithItsOwnLeader(t *testing.T) {
 	f, space := newFixture(t), new(fakeSpace)
 	d := newLowSpaceTracker(f.Context, f.peers, space)
-	f.Replica.Receive(f.Turn.Now, &paxos.Message{Kind: paxos.Beat, From: 2, To: 1, Life: 1,
+	f.Core.Receive(f.Turn.Now, &paxos.Message{Kind: paxos.Beat, From: 2, To: 1, Life: 1,
 		Ballot: paxos.NewBallot(1, 1, 2)})
-	require.EqualValues(t, 2, f.Replica.LiveLeader())
+	require.EqualValues(t, 2, f.Core.LiveLeader())
 
 	d.onPeerReport(3, reportWith(frame.RefusesWrites))
 	d.broadcastSpaceStatus(f.network.Status(), 0)

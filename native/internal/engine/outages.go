@@ -41,7 +41,7 @@ func newLeaderOutageTracker(c base.Context, p *peer.Peers) *leaderOutageTracker 
 	return &leaderOutageTracker{cfg: c.Config, loopTurn: c.Turn, peers: p, softState: sharer}
 }
 
-// startMeasuring begins the measurement, when the replica starts.
+// startMeasuring begins the measurement, when the core starts.
 func (o *leaderOutageTracker) startMeasuring(longestTimeout paxos.Time) {
 	o.leaderSeenAt = o.loopTurn.Now
 	o.longestTimeout = longestTimeout

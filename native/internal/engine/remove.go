@@ -69,7 +69,7 @@ func (n *Node) awaitConfigInEffect(ctx context.Context) (paxos.Governed, error) 
 		var newest paxos.Governed
 		var governs bool
 		err := n.callInLoop(ctx, func(c *request.Call) {
-			r := n.loop.replica
+			r := n.loop.core
 			newest = r.Era()
 			if logged != newest.Era && r.Prefix()+1 >= newest.From {
 				logged, lsn = newest.Era, r.WritePrefix()

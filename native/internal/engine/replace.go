@@ -16,7 +16,7 @@ import (
 // decides so. On a node with such a disk, it works out when that will happen.
 func (l *eventLoop) considerReplacement(v *placement.View, all []wire.PeerStatus) {
 	d := placement.Disks{Planned: l.memberRemovals.plannedChanges.ChangesVoters()}
-	members := l.replica.Era().Members
+	members := l.core.Era().Members
 	d.Voters = members.Voters()
 	d.Seen, d.New = l.peers.SurveyDisks(all)
 	d.Seen |= l.roster.TakeClaims()
@@ -54,7 +54,7 @@ func (l *eventLoop) awaitsVote() bool {
 // replaceDisk proposes the same change as `synod member replace`, and keeps the quorum sizes. The
 // change is neither queued nor forwarded, because the reasons for it might not last.
 func (l *eventLoop) replaceDisk(id paxos.NodeID, absent time.Duration) {
-	era := l.replica.Era()
+	era := l.core.Era()
 	next, waits, err := l.peers.Compose(l.currentTurn.Now, &member.Change{
 		Op:      member.Replace,
 		Node:    id,
@@ -64,7 +64,7 @@ func (l *eventLoop) replaceDisk(id paxos.NodeID, absent time.Duration) {
 	if err != nil || waits.Refuses() {
 		return // the disk gets another chance after its next probation
 	}
-	if _, refusal := l.replica.Reconfigure(era.Era, &next); refusal != paxos.Taken {
+	if _, refusal := l.core.Reconfigure(era.Era, &next); refusal != paxos.Taken {
 		return
 	}
 	l.nextTickAt = l.currentTurn.Now // send the proposal at once

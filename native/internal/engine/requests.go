@@ -272,8 +272,8 @@ func (n *Node) Trim() {
 		return false
 	})
 	n.inbox.queueCall(func() {
-		if l.replica.IsOpen() {
-			l.replica.Trim()
+		if l.core.IsOpen() {
+			l.core.Trim()
 		}
 		l.spareBatch = new(inputBatch)
 		l.applyQueue.Trim()

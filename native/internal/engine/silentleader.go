@@ -11,7 +11,7 @@ import (
 // leaderWatch is the loop's state for replacing a leader that has fallen silent. The rule is in
 // [paxos.Watchdog].
 type leaderWatch struct {
-	watchdog    paxos.Watchdog // valid once the replica has started
+	watchdog    paxos.Watchdog // valid once the core has started
 	nextCheckAt paxos.Time
 
 	doubted     paxos.NodeID // a leader that has been silent since the doubt; otherwise 0
@@ -29,7 +29,7 @@ func (l *eventLoop) noteLateTimer(now paxos.Time) {
 // watchLeader doubts a leader that has fallen silent while requests wait for it.
 func (l *eventLoop) watchLeader(now paxos.Time) {
 	w := &l.leaderWatch
-	leader := l.replica.Leader()
+	leader := l.core.Leader()
 	roundTrip := paxos.Time(0)
 	if leader != paxos.NoNode {
 		roundTrip = l.peers.Info(leader).RoundTrip
@@ -46,13 +46,13 @@ func (l *eventLoop) watchLeader(now paxos.Time) {
 	w.silentSince = w.watchdog.SilentSince()
 	l.cfg.Logger.Info("the leader is silent", "leader", leader, "for", w.silence(now))
 	l.traceEvents.LeaderSilent(leader, w.silence(now))
-	l.replica.Doubt(now)
+	l.core.Doubt(now)
 }
 
 // logEndOfDoubt says what has become of a leader that this node doubted.
 func (l *eventLoop) logEndOfDoubt(now paxos.Time) {
 	w := &l.leaderWatch
-	leader := l.replica.Leader()
+	leader := l.core.Leader()
 	if w.doubted == 0 || leader == paxos.NoNode {
 		return
 	}

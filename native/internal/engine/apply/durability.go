@@ -17,19 +17,19 @@ import (
 // Entries that follow a delayed entry are delayed too. The event loop keeps voting and sending
 // heartbeats in the meantime.
 type logSyncWaitQueue struct {
-	replica           *recording.Replica
+	core              *recording.Core
 	commandNeedsSync  func(command []byte) bool
 	heldTasks         []*applyTask // oldest first
 	heldCommandSlots  []paxos.Slot // the slot of the first held command in each unexecuted batch
 	savedSnapshotMeta paxos.Record // the snapshot metadata from before the delayed entries
 }
 
-// saveSnapshotMeta saves the replica's snapshot metadata (its checkpoint) before the replica
+// saveSnapshotMeta saves the core's snapshot metadata (its checkpoint) before the core
 // outputs more chosen entries. If their execution is delayed, a snapshot of the earlier state can
 // still be taken.
 func (q *logSyncWaitQueue) saveSnapshotMeta() {
-	if len(q.heldTasks) == 0 && q.replica.Prefix() > q.replica.AppliedTo() {
-		q.replica.Checkpoint(&q.savedSnapshotMeta)
+	if len(q.heldTasks) == 0 && q.core.Prefix() > q.core.AppliedTo() {
+		q.core.Checkpoint(&q.savedSnapshotMeta)
 	}
 }
 
@@ -39,9 +39,9 @@ func (q *logSyncWaitQueue) saveSnapshotMeta() {
 // space for that write.
 func (q *logSyncWaitQueue) fillSnapshotMeta(rec *paxos.Record) bool {
 	if len(q.heldTasks) == 0 {
-		return q.replica.Checkpoint(rec)
+		return q.core.Checkpoint(rec)
 	}
-	*rec = q.savedSnapshotMeta // still valid: the replica has not made another checkpoint since
+	*rec = q.savedSnapshotMeta // still valid: the core has not made another checkpoint since
 	return rec.Chosen != 0 && rec.Chosen == q.heldTasks[0].firstSlot-1
 }
 
@@ -50,9 +50,9 @@ func (q *logSyncWaitQueue) fillSnapshotMeta(rec *paxos.Record) bool {
 func (q *logSyncWaitQueue) holdUntilDurable(s *applyTask) bool {
 	if i := slices.IndexFunc(s.entries, q.entryNeedsSync); i >= 0 {
 		q.heldCommandSlots = append(q.heldCommandSlots, s.firstSlot+paxos.Slot(i))
-		s.requiredLSN = q.replica.WritePrefix()
+		s.requiredLSN = q.core.WritePrefix()
 	}
-	if len(q.heldTasks) == 0 && s.requiredLSN <= q.replica.Durable() {
+	if len(q.heldTasks) == 0 && s.requiredLSN <= q.core.Durable() {
 		return false
 	}
 	q.heldTasks = append(q.heldTasks, s)

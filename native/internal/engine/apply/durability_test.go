@@ -18,7 +18,7 @@ func TestCommandThatRequiresDurabilityIsExecutedOnlyAfterTheSync(t *testing.T) {
 	require.NoError(t, r.Open(&paxos.Config{Genesis: g, Node: 1, Disk: g.Founders[1], Life: 1,
 		Election: 1000, Beat: 100}))
 	r.Start(0)
-	q := &Queue{cfg: new(base.Config), replica: r, durabilityGate: logSyncWaitQueue{replica: r}}
+	q := &Queue{cfg: new(base.Config), core: r, durabilityGate: logSyncWaitQueue{core: r}}
 	h := &q.durabilityGate
 	h.commandNeedsSync = func([]byte) bool { return true }
 	learn := func(e paxos.Entry) (held bool) {

@@ -2,8 +2,8 @@
 // pending work in order: entries, snapshots to freeze or install, and read callbacks. One job at a
 // time works through the queue, so the machine needs no lock and the loop never waits for it.
 //
-// The queue reports an entry to the replica as applied as soon as it has copied the entry. The
-// replica uses that report only for flow control, which the queue does itself: see Full and
+// The queue reports an entry to the core as applied as soon as it has copied the entry. The
+// core uses that report only for flow control, which the queue does itself: see Full and
 // Overloaded.
 package apply
 
@@ -53,7 +53,7 @@ type Queue struct {
 
 	cfg             *base.Config
 	loopTurn        *base.Turn
-	replica         *recording.Replica
+	core            *recording.Core
 	machine         base.Machine
 	quickMachine    base.QuickMachine // nil if any call of the machine may be slow
 	maxFeatureLevel uint16            // the highest feature level that the machine supports
@@ -106,11 +106,11 @@ func NewQueue(c base.Context, m base.Machine) *Queue {
 	q := &Queue{
 		cfg:             c.Config,
 		loopTurn:        c.Turn,
-		replica:         c.Replica,
+		core:            c.Core,
 		machine:         m,
 		Summary:         m.Summary(),
 		maxFeatureLevel: m.Format().Level,
-		durabilityGate:  logSyncWaitQueue{replica: c.Replica, commandNeedsSync: m.MustHold},
+		durabilityGate:  logSyncWaitQueue{core: c.Core, commandNeedsSync: m.MustHold},
 	}
 	q.quickMachine, _ = m.(base.QuickMachine)
 	q.machineSummary = q.Summary
@@ -121,27 +121,27 @@ func NewQueue(c base.Context, m base.Machine) *Queue {
 	return q
 }
 
-// Drain collects the replica's output and queues the chosen entries in it. The caller handles the
+// Drain collects the core's output and queues the chosen entries in it. The caller handles the
 // rest of the output, and must call Drain again if more is true.
 func (q *Queue) Drain() (o *paxos.Output, more bool) {
 	q.durabilityGate.saveSnapshotMeta()
-	o = q.replica.Drain()
+	o = q.core.Drain()
 	held := false
 	if len(o.Chosen) > 0 {
 		s := q.copyEntries(o.First, o.Chosen)
-		// If the entries must wait for a log record, the replica emits that record in its next
+		// If the entries must wait for a log record, the core emits that record in its next
 		// output, so ask the caller to drain again.
 		held = q.durabilityGate.holdUntilDurable(s)
 		if !held {
 			q.readyTasks = append(q.readyTasks, s)
 		}
-		q.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
+		q.core.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
 	}
-	q.readyTasks = q.durabilityGate.releaseTasksUpToLSN(q.readyTasks, q.replica.Durable())
+	q.readyTasks = q.durabilityGate.releaseTasksUpToLSN(q.readyTasks, q.core.Durable())
 	return o, o.More || held
 }
 
-// copyEntries copies entries from the replica's buffers into a new task.
+// copyEntries copies entries from the core's buffers into a new task.
 func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask {
 	var s *applyTask
 	if n := len(q.taskPool); n > 0 {
@@ -247,12 +247,12 @@ func (q *Queue) FreezeWith(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	if !q.durabilityGate.fillSnapshotMeta(&s.Record) || s.Slot() <= after {
 		return false
 	}
-	// The record's entry points into the replica's memory, which the next call of the replica may
+	// The record's entry points into the core's memory, which the next call of the core may
 	// overwrite, so copy it.
 	entry := s.Record.Entries[0]
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
-	s.SetCluster(q.replica.Cluster())
+	s.SetCluster(q.core.Cluster())
 	if m, ok := q.machine.(base.UserMachine); ok && m.MustRoundTrip() {
 		s.SetMustRoundTrip()
 	}
@@ -266,11 +266,11 @@ func (q *Queue) FreezeWith(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 }
 
 // Adopt queues the replacement of the machine's state with a snapshot. The snapshot must be
-// durable, and already installed in the replica.
+// durable, and already installed in the core.
 func (q *Queue) Adopt(s *snapshot.State) {
 	// The snapshot covers all entries that were waiting for a log write, so they need not wait any
 	// longer. Execute them first, because their clients are still waiting for answers.
-	q.readyTasks = q.durabilityGate.releaseTasksUpToLSN(q.readyTasks, q.replica.Written())
+	q.readyTasks = q.durabilityGate.releaseTasksUpToLSN(q.readyTasks, q.core.Written())
 	q.MaxClientID = max(q.MaxClientID, s.MaxClientID)
 	q.pendingRestores++
 	var summary base.Summary
@@ -320,10 +320,10 @@ func (q *Queue) Work(view base.View) {
 	}
 }
 
-// Replay passes a record to the replica, and executes the entries that it makes chosen. Like Flush,
+// Replay passes a record to the core, and executes the entries that it makes chosen. Like Flush,
 // it is for use before the event loop runs.
 func (q *Queue) Replay(rec *paxos.Record) error {
-	if err := q.replica.Replay(rec); err != nil {
+	if err := q.core.Replay(rec); err != nil {
 		return err
 	}
 	for more := true; more; {

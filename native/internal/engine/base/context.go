@@ -7,7 +7,7 @@ import "github.com/synodlab/synod/native/internal/engine/recording"
 type Context struct {
 	Config   *Config
 	Turn     *Turn
-	Replica  *recording.Replica // open once the cluster's initial configuration is known
+	Core     *recording.Core // open once the cluster's initial configuration is known
 	Counters *Counters
 }
 

@@ -3,7 +3,7 @@ package base
 import "sync/atomic"
 
 // A DropReason says why the event loop dropped a frame from a peer or could not send one. Dropping
-// a frame is harmless, because every important frame is retransmitted. The replica counts its own
+// a frame is harmless, because every important frame is retransmitted. The core counts its own
 // drops separately.
 type DropReason int
 

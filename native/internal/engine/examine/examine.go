@@ -328,7 +328,7 @@ func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
 			d.Journal.MaxSlot())
 	}
 
-	if d.Replica.IsOpen() {
+	if d.Core.IsOpen() {
 		dc.State = stateAfterReplay(d)
 		dc.State.Level = m.Summary().Level
 		describe(dc.State)
@@ -338,7 +338,7 @@ func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
 
 // stateAfterReplay returns the node's state after the replay.
 func stateAfterReplay(d *storage.Stopped) *State {
-	r, id := d.Replica, d.Replica.Cluster()
+	r, id := d.Core, d.Core.Cluster()
 	_, err := d.Log.ReadFile(datafile.Incomplete)
 	s := &State{
 		ClusterID: hex.EncodeToString(id[:]),

@@ -1,5 +1,5 @@
 // Package member computes the configuration that results from a membership change, and checks
-// whether the change can be made. It only reads the replica's state; the caller proposes the new
+// whether the change can be made. It only reads the core's state; the caller proposes the new
 // configuration through the log. The package also defines membership plans and removals.
 package member
 

@@ -10,7 +10,7 @@ import (
 
 // Cluster is the leader's view of the cluster, against which a change is checked.
 type Cluster struct {
-	Replica   recording.State
+	Core      recording.State
 	Peers     *Peers
 	Connected paxos.NodeSet // the nodes that are connected now
 	Replicas  paxos.NodeSet // those of them that are meant never to vote
@@ -26,7 +26,7 @@ var ErrNotVoter = errors.New("the node does not vote")
 // error.
 func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, waits Refusal,
 	err error) {
-	old := c.Replica.Era().Members
+	old := c.Core.Era().Members
 	var voters []paxos.Member
 	for v := old.Voters().Next(0); v != paxos.NoNode; v = old.Voters().Next(v + 1) {
 		if v != change.Node {
@@ -48,12 +48,12 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			return m, waits, err
 		}
 		if disk == (paxos.DiskID{}) {
-			return m, NotConnected(change.Node, c.Replica.Node()), nil
+			return m, NotConnected(change.Node, c.Core.Node()), nil
 		}
 		if !disk.IsWitness() { // a witness has no log to catch up on
 			waits = c.whyNotCaughtUp(now, change.Node)
 		}
-		voters = append(voters, c.Replica.Voter(change.Node, disk))
+		voters = append(voters, c.Core.Voter(change.Node, disk))
 	}
 
 	m, err = buildMembers(&old, change, voters)
@@ -74,13 +74,13 @@ func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID,
 	if c.Connected.Has(change.Node) {
 		disk = known
 	}
-	era := c.Replica.Era()
+	era := c.Core.Era()
 	named := era.Members.Disk(change.Node)
 	hasNoOtherDisk := known == named || known == paxos.DiskID{}
 	switch {
 	case change.Op == Replace && !votes:
 		err = fmt.Errorf("node %d is not a voter: add it instead", change.Node)
-	case change.Op == Replace && (disk == named || change.Node == c.Replica.Node()):
+	case change.Op == Replace && (disk == named || change.Node == c.Core.Node()):
 		err = fmt.Errorf("node %d has no new disk: its connected disk already votes", change.Node)
 	case change.Op != Replace && votes && hasNoOtherDisk:
 		err = fmt.Errorf("node %d is already a voter", change.Node)
@@ -102,7 +102,7 @@ func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID,
 // chosen a few seconds ago. The second rule is needed because the log may grow by more than
 // c.Window slots between two heartbeats.
 func (c *Cluster) whyNotCaughtUp(now paxos.Time, id paxos.NodeID) Refusal {
-	peer, prefix := &c.Peers.Nodes[id], c.Replica.Prefix()
+	peer, prefix := &c.Peers.Nodes[id], c.Core.Prefix()
 	then := c.Peers.recentChosenPrefixes[len(c.Peers.recentChosenPrefixes)-1]
 	switch {
 	case now-peer.HeardAt > 2*c.Election:
@@ -135,11 +135,11 @@ func buildMembers(
 func (c *Cluster) whyQuorumUnreachable(m *paxos.Members, change *Change) Refusal {
 	here := 0
 	for v := m.Voters().Next(0); v != paxos.NoNode; v = m.Voters().Next(v + 1) {
-		_, heard := c.Replica.Heard(v)
+		_, heard := c.Core.Heard(v)
 		if m.Witnesses().Has(v) { // a witness is silent until it is needed
 			heard = c.Connected.Has(v) && c.Peers.Nodes[v].Disk == m.Disk(v)
 		}
-		if heard || v == c.Replica.Node() || v == change.Node {
+		if heard || v == c.Core.Node() || v == change.Node {
 			here++
 		}
 	}

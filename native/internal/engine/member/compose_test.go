@@ -9,36 +9,36 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/recording"
 )
 
-// fakeReplica is a fake replica for node 1, the leader of three voters.
-type fakeReplica struct {
+// fakeCore is a fake core for node 1, the leader of three voters.
+type fakeCore struct {
 	recording.State
 	members     paxos.Members
 	prefix      paxos.Slot
 	silentNodes paxos.NodeSet
 }
 
-func (r *fakeReplica) Node() paxos.NodeID  { return 1 }
-func (r *fakeReplica) Prefix() paxos.Slot  { return r.prefix }
-func (r *fakeReplica) Era() paxos.Governed { return paxos.Governed{Era: 1, Members: r.members} }
-func (r *fakeReplica) Heard(n paxos.NodeID) (paxos.Slot, bool) {
-	return 0, !r.silentNodes.Has(n)
+func (c *fakeCore) Node() paxos.NodeID  { return 1 }
+func (c *fakeCore) Prefix() paxos.Slot  { return c.prefix }
+func (c *fakeCore) Era() paxos.Governed { return paxos.Governed{Era: 1, Members: c.members} }
+func (c *fakeCore) Heard(n paxos.NodeID) (paxos.Slot, bool) {
+	return 0, !c.silentNodes.Has(n)
 }
-func (r *fakeReplica) Voter(n paxos.NodeID, disk paxos.DiskID) paxos.Member {
-	return paxos.Member{Node: n, Life: r.members.Life(n) + 1, Disk: disk}
+func (c *fakeCore) Voter(n paxos.NodeID, disk paxos.DiskID) paxos.Member {
+	return paxos.Member{Node: n, Life: c.members.Life(n) + 1, Disk: disk}
 }
 
 const now = paxos.Time(10_000)
 
 // threeVoterView is a leader's view of nodes 1, 2 and 3, which vote, and of node 4, which has
 // caught up. All are connected.
-func threeVoterView(t *testing.T) (*Cluster, *fakeReplica) {
-	r := &fakeReplica{prefix: 1000}
+func threeVoterView(t *testing.T) (*Cluster, *fakeCore) {
+	r := &fakeCore{prefix: 1000}
 	var err error
 	r.members, err = paxos.Majority(paxos.Member{Node: 1, Life: 1, Disk: paxos.DiskID{1}},
 		paxos.Member{Node: 2, Life: 1, Disk: paxos.DiskID{2}},
 		paxos.Member{Node: 3, Life: 1, Disk: paxos.DiskID{3}})
 	require.NoError(t, err)
-	c := &Cluster{Replica: r, Peers: NewPeers(), Election: 1000, Window: 64}
+	c := &Cluster{Core: r, Peers: NewPeers(), Election: 1000, Window: 64}
 	for id := paxos.NodeID(2); id <= 4; id++ {
 		c.Peers.OnHello(id, paxos.DiskID{byte(id)}, now)
 		c.Peers.OnHeartbeat(id, 1000, now)
@@ -91,15 +91,15 @@ func TestReplacingAWipedDiskRevokesTheOldDisksVote(t *testing.T) {
 
 func TestNodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 	add := &Change{Op: Add, Node: 4}
-	for why, change := range map[string]func(*Cluster, *fakeReplica){
-		"node 4 is not connected to node 1, which leads": func(c *Cluster, _ *fakeReplica) {
+	for why, change := range map[string]func(*Cluster, *fakeCore){
+		"node 4 is not connected to node 1, which leads": func(c *Cluster, _ *fakeCore) {
 			c.Connected = c.Connected.Without(4)
 		},
-		"node 4 was not heard of late": func(c *Cluster, _ *fakeReplica) {
+		"node 4 was not heard of late": func(c *Cluster, _ *fakeCore) {
 			c.Peers.Nodes[4].HeardAt = now - 2*c.Election - 1
 		},
-		"node 4 is 100 slots behind": func(_ *Cluster, r *fakeReplica) { r.prefix += 100 },
-		"only 2 of 4 voters are reachable, but 3 are needed": func(_ *Cluster, r *fakeReplica) {
+		"node 4 is 100 slots behind": func(_ *Cluster, r *fakeCore) { r.prefix += 100 },
+		"only 2 of 4 voters are reachable, but 3 are needed": func(_ *Cluster, r *fakeCore) {
 			r.silentNodes = r.silentNodes.With(2).With(3)
 		},
 	} {

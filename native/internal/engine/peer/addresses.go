@@ -196,7 +196,7 @@ const peerLogEndSaveInterval = 10 * paxos.Time(time.Second)
 type AddressBook struct {
 	cfg       *base.Config
 	loopTurn  *base.Turn
-	replica   *recording.Replica
+	core      *recording.Core
 	dataDir   *disk.Log
 	sideFiles *storage.SideFiles
 	peers     *Peers
@@ -213,7 +213,7 @@ func NewAddressBook(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Ad
 	return &AddressBook{
 		cfg:       c.Config,
 		loopTurn:  c.Turn,
-		replica:   c.Replica,
+		core:      c.Core,
 		dataDir:   s.Log,
 		sideFiles: s.SideFiles,
 		peers:     p,
@@ -267,7 +267,7 @@ func (ab *AddressBook) restoreAddress(n *nodeAddresses) {
 	case n.Peer == "":
 	case configured == "":
 		// Before bootstrap, dial only configured peers: they alone are the initial members.
-		if ab.replica.IsOpen() {
+		if ab.core.IsOpen() {
 			p.Address = n.Peer
 			p.SeenAt = ab.loopTurn.Now
 			ab.peers.dial(n.Node, n.Peer)
@@ -292,7 +292,7 @@ func (ab *AddressBook) SaveFinal() {
 // Save saves the addresses of the voters and of this node. Removed members drop out of the file.
 func (ab *AddressBook) Save(members []Member) {
 	ab.savedMembers = members
-	founded := ab.replica.IsOpen()
+	founded := ab.core.IsOpen()
 	if now := ab.loopTurn.Now; now >= ab.refreshLogEndsAt {
 		ab.peerLogEnds = ab.roster.logEndsByPeer()
 		ab.refreshLogEndsAt = now + peerLogEndSaveInterval

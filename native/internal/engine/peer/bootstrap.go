@@ -14,7 +14,7 @@ import (
 // or gets it from an existing member. Bootstrap also answers other nodes' requests for the genesis.
 type Bootstrap struct {
 	cfg      *base.Config
-	replica  *recording.Replica
+	core     *recording.Core
 	counters *base.Counters
 	peers    *Peers
 	roster   *Roster
@@ -30,10 +30,10 @@ type Bootstrap struct {
 
 // NewBootstrap returns the Bootstrap for a node that does not know its cluster yet.
 func NewBootstrap(c base.Context, p *Peers, r *Roster) *Bootstrap {
-	return &Bootstrap{cfg: c.Config, replica: c.Replica, counters: c.Counters, peers: p, roster: r}
+	return &Bootstrap{cfg: c.Config, core: c.Core, counters: c.Counters, peers: p, roster: r}
 }
 
-// Begin records the cluster's initial configuration, once the replica has been opened with it.
+// Begin records the cluster's initial configuration, once the core has been opened with it.
 func (b *Bootstrap) Begin(g *paxos.Genesis) {
 	b.genesis, b.peers.clusterTag = g, frame.TagOf(g.ID())
 }
@@ -47,7 +47,7 @@ func (b *Bootstrap) Announced() bool { return b.clusterIDAnnounced }
 // Otherwise it returns nil, and requests that configuration from any peers that already belong to a
 // cluster.
 func (b *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
-	if b.replica.IsOpen() {
+	if b.core.IsOpen() {
 		return nil
 	}
 	// For a node with an empty directory, the initial members are exactly the configured peers.
@@ -115,7 +115,7 @@ func (b *Bootstrap) OnAskGenesis(from paxos.NodeID) {
 // the bootstrap. Otherwise this node joins as a learner. The choice is permanent: if peers belong
 // to different clusters, an operator has to resolve the conflict.
 func (b *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
-	if b.replica.IsOpen() {
+	if b.core.IsOpen() {
 		return nil
 	}
 	g := new(paxos.Genesis)
@@ -140,7 +140,7 @@ func (b *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
 // Resume adds the cluster ID to future handshakes. It is for a restarted node, which has read the
 // cluster's initial configuration from its log.
 func (b *Bootstrap) Resume() {
-	b.clusterIDAnnounced, b.incarnation = true, b.replica.Life()
+	b.clusterIDAnnounced, b.incarnation = true, b.core.Life()
 	b.roster.setGenesis(b.genesis, b.incarnation)
 	b.ReportMembership(nil)
 }
@@ -149,11 +149,11 @@ func (b *Bootstrap) Resume() {
 // durable. It updates the handshake again when the disk becomes a voter and gets an incarnation
 // number. It reports whether the existing connections must repeat their handshakes.
 func (b *Bootstrap) Announce() (again bool) {
-	life := b.replica.Life()
+	life := b.core.Life()
 	announced := b.clusterIDAnnounced && life == b.incarnation
 	// Until the first log record is durable, a crash would make this node forget its cluster. It
 	// could then bootstrap a different cluster, so it must not act as a member of this one yet.
-	if b.replica.Durable() == 0 || announced {
+	if b.core.Durable() == 0 || announced {
 		return false
 	}
 	b.clusterIDAnnounced = true
@@ -172,7 +172,7 @@ func (b *Bootstrap) ReportMembership(members []Member) {
 	}
 	var voters map[paxos.NodeID]string
 	// A learner may still be replaying the configurations of long ago.
-	if members != nil && b.replica.Votes() {
+	if members != nil && b.core.Votes() {
 		voters = map[paxos.NodeID]string{}
 		for _, m := range members {
 			if m.Life != 0 && !m.Witness && Dialable(m.PeerAddress) {

@@ -32,7 +32,7 @@ func TestNodeWithARecordJoinsButNeverBecomesAFounder(t *testing.T) {
 		g.Founders[1], g.Founders[2] = c.founder, paxos.DiskID{2}
 		in, err := frame.Decode(frame.AppendGenesis(nil, frame.TagOf(g.ID()), &g))
 		require.NoError(t, err)
-		bootstrap := NewBootstrap(base.Context{Config: peers.cfg, Replica: peers.replica,
+		bootstrap := NewBootstrap(base.Context{Config: peers.cfg, Core: peers.core,
 			Counters: new(base.Counters)}, peers, nil)
 		require.Equal(t, c.accepted, bootstrap.OnGenesis(&in) != nil, name)
 	}

@@ -54,7 +54,7 @@ func (r *Roster) TakeClaims() (claimed paxos.NodeSet) {
 // SurveyDisks returns the voters whose disks may be in contact with this node, and those that are
 // connected with a disk that has never voted.
 func (p *Peers) SurveyDisks(all []wire.PeerStatus) (present, fresh paxos.NodeSet) {
-	members := p.replica.Era().Members
+	members := p.core.Era().Members
 	for i := range all {
 		s := &all[i]
 		id := paxos.NodeID(s.Node)
@@ -83,10 +83,10 @@ func (p *Peers) SurveyDisks(all []wire.PeerStatus) (present, fresh paxos.NodeSet
 // number is not enough, because a replaced disk may have been copied before it got one, or may have
 // stopped before it learned of it.
 func (ab *AddressBook) IsSuccessor(caughtUp bool) bool {
-	if ab.replica.Life() != 0 {
+	if ab.core.Life() != 0 {
 		return false
 	}
-	members := ab.replica.Era().Members
+	members := ab.core.Era().Members
 	voter := members.Life(ab.cfg.Node)
 	if caughtUp && ab.predecessor == nil {
 		ab.predecessor = new(voter)

@@ -15,7 +15,7 @@ import (
 
 func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 	p := newTestPeers()
-	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
+	k := &HashChecker{cfg: p.cfg, core: p.core, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	report := func(id paxos.NodeID, slot paxos.Slot, hash uint64) {
 		k.OnStateReport(id, &frame.StateReport{Process: 7, Slot: slot, Hash: hash})
@@ -54,7 +54,7 @@ func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 
 func TestNodeReportsDivergenceOnlyFromHashesThatItComparedItself(t *testing.T) {
 	p := newTestPeers()
-	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
+	k := &HashChecker{cfg: p.cfg, core: p.core, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	k.peerReports[3].Same = paxos.NodeSet(0).With(2) // stale: node 3's state has changed since
 	k.differingPeers = paxos.NodeSet(0).With(3)
@@ -68,7 +68,7 @@ func TestNodeReportsDivergenceOnlyFromHashesThatItComparedItself(t *testing.T) {
 func TestDivergenceAlarmWaitsUntilAllStateHashesAreCompared(t *testing.T) {
 	p := newTestPeers()
 	machine := new(testCodec)
-	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
+	k := &HashChecker{cfg: p.cfg, core: p.core, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	p.cfg.Codec, k.verdict.files = machine, new(storage.SideFiles)
 	check := func() {
@@ -96,7 +96,7 @@ func TestDivergenceAlarmWaitsUntilAllStateHashesAreCompared(t *testing.T) {
 
 func TestVerdictDoesNotEndBecauseItsNodeIsTheOnlyVoter(t *testing.T) {
 	p := newTestPeers()
-	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p, voters: paxos.NodeSet(0).With(1)}
+	k := &HashChecker{cfg: p.cfg, core: p.core, peers: p, voters: paxos.NodeSet(0).With(1)}
 	k.verdict.files = new(storage.SideFiles)
 	k.verdict.inForce.Store(true)
 	k.updateVerdict()
@@ -107,7 +107,7 @@ func TestVerdictDoesNotEndBecauseItsNodeIsTheOnlyVoter(t *testing.T) {
 // checkerOfThree returns the checker of node 1, whose hash is 1 after each slot below 20.
 func checkerOfThree() *HashChecker {
 	p := newTestPeers()
-	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p, voters: 0b1110, connected: 0b1100}
+	k := &HashChecker{cfg: p.cfg, core: p.core, peers: p, voters: 0b1110, connected: 0b1100}
 	for s := paxos.Slot(1); s < 20; s++ {
 		k.Executed(s, 1)
 	}

@@ -6,7 +6,7 @@ import "github.com/synodlab/synod/core/paxos"
 // own queue has become empty.
 const networkBufferBytes = 256 << 10
 
-// inFlightProposals remembers the proposals that are still crossing a link. The replica times its
+// inFlightProposals remembers the proposals that are still crossing a link. The core times its
 // retransmissions by the link's throughput, but a thin link looks fast until a burst has filled its
 // buffers. A second copy of the burst would then block later proposals for so long that the leader
 // steps down.

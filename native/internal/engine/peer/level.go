@@ -15,7 +15,7 @@ import (
 type FeatureLevel struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
-	replica  *recording.Replica
+	core     *recording.Core
 	peers    *Peers
 	roster   *Roster
 	current  uint16 // the level that the log has reached
@@ -23,7 +23,7 @@ type FeatureLevel struct {
 
 // NewFeatureLevel returns a FeatureLevel that starts at level 0.
 func NewFeatureLevel(c base.Context, p *Peers, r *Roster) *FeatureLevel {
-	return &FeatureLevel{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, peers: p, roster: r}
+	return &FeatureLevel{cfg: c.Config, loopTurn: c.Turn, core: c.Core, peers: p, roster: r}
 }
 
 // Follow records the state machine's feature level, and from then on refuses nodes that do not
@@ -50,7 +50,7 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 	if level <= max(f.current, f.cfg.Codec.Format().BaseLevel) {
 		return nil
 	}
-	r := f.replica
+	r := f.core
 	now := f.loopTurn.Now
 	if !r.IsOpen() {
 		return base.ErrNotReady

@@ -10,7 +10,7 @@ import (
 
 const (
 	// sendQueueRoundingBytes is the unit to which the size of a link's send queue is rounded down
-	// before it is reported to the replica. A smaller backlog is normal on any active link.
+	// before it is reported to the core. A smaller backlog is normal on any active link.
 	sendQueueRoundingBytes = 16 << 10
 	// smallFrame is the size up to which a frame may be sent ahead of queued bulk data. Sending so
 	// few bytes takes negligible time on any link.
@@ -22,7 +22,7 @@ const (
 )
 
 // linkTrafficByPeer holds the throughput and backlog of the link to each peer, as last reported to
-// the replica.
+// the core.
 type linkTrafficByPeer [paxos.MaxNodes]linkTraffic
 
 type linkTraffic struct {
@@ -31,7 +31,7 @@ type linkTraffic struct {
 	forwardedBytes int    // bytes passed to SendInOrder since the last measurement
 }
 
-// MeasureLinks reports the throughput and backlog of each link to the replica, if they have
+// MeasureLinks reports the throughput and backlog of each link to the core, if they have
 // changed.
 func (p *Peers) MeasureLinks() {
 	for i := range p.linkLoads {
@@ -47,13 +47,13 @@ func (p *Peers) MeasureLinks() {
 		known.forwardedBytes = 0 // the measured backlog includes the forwarded bytes
 		if now != *known {
 			*known = now
-			p.replica.Carries(paxos.NodeID(i), now.bytesPerSecond, now.queuedBytes)
+			p.core.Carries(paxos.NodeID(i), now.bytesPerSecond, now.queuedBytes)
 		}
 	}
 }
 
 // quantizeLinkRate rounds n down to three significant bits. An unrounded rate would change
-// constantly, and every change is an input that the replica has to process and record.
+// constantly, and every change is an input that the core has to process and record.
 func quantizeLinkRate(n uint64) uint64 {
 	if drop := bits.Len64(n) - 3; drop > 0 {
 		return n >> drop << drop

@@ -25,7 +25,7 @@ func (c *testCodec) OnDiverged(nodes paxos.NodeSet) { c.diverged = nodes }
 // newTestPeers returns the Peers of node 1 before its cluster is bootstrapped.
 func newTestPeers() *Peers {
 	cfg := &base.Config{Node: 1, Election: time.Second, Logger: slog.New(slog.DiscardHandler)}
-	return NewPeers(base.Context{Config: cfg, Turn: new(base.Turn), Replica: recording.New(nil),
+	return NewPeers(base.Context{Config: cfg, Turn: new(base.Turn), Core: recording.New(nil),
 		Counters: new(base.Counters)}, paxos.DiskID{1})
 }
 

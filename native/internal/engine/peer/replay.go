@@ -285,7 +285,7 @@ func (hc *HashChecker) agreeingPeers() (out paxos.NodeSet) {
 // QuorumAgrees reports whether a majority, including every connected voter, has this node's
 // results. Two nodes of a faulty deploy agree with each other, but not with the third.
 func (hc *HashChecker) QuorumAgrees() bool {
-	members := hc.replica.Era().Members
+	members := hc.core.Era().Members
 	same := hc.agreeingPeers().With(hc.cfg.Node)
 	voters := members.Voters() &^ members.Witnesses()
 	return hc.CheckState() == nil && 2*(same&voters).Len() > voters.Len() &&

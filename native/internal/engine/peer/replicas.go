@@ -6,8 +6,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/member"
 )
 
-// This file decides which nodes are replicas: learners that are meant never to vote. They are not to
-// be confused with a node's paxos.Replica.
+// This file decides which nodes are replicas: learners that are meant never to vote.
 
 // NotePlans records the plans in the replicated state, which name the replicas that are away, and
 // the removals.
@@ -22,7 +21,7 @@ func (p *Peers) NotePlans(all *member.Plans, removals []member.Removal) {
 // WasRemoved reports whether a node has left the cluster, and no other has taken its number.
 func (p *Peers) WasRemoved(id paxos.NodeID) bool {
 	// Until this node is in a cluster, it needs every node in its settings.
-	if !p.replica.IsOpen() || p.plans[id].Node != 0 || p.hasVote(id) {
+	if !p.core.IsOpen() || p.plans[id].Node != 0 || p.hasVote(id) {
 		return false
 	}
 	// A restored cluster has no record of earlier removals, although its settings may list those nodes.
@@ -56,11 +55,11 @@ func (p *Peers) IsReplica(id paxos.NodeID) bool {
 	}
 
 	// Under a voter's number, it would hide that the voter has lost its disk.
-	return declared && p.replica.IsOpen() && !p.hasVote(id)
+	return declared && p.core.IsOpen() && !p.hasVote(id)
 }
 
 func (p *Peers) hasVote(id paxos.NodeID) bool {
-	era := p.replica.Era()
+	era := p.core.Era()
 	return era.Members.Voters().Has(id)
 }
 

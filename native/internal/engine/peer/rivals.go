@@ -65,7 +65,7 @@ func (r *Roster) takeRivals() [paxos.MaxNodes]rivalContact {
 type Rivals struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
-	replica  *recording.Replica
+	core     *recording.Core
 	peers    *Peers
 	roster   *Roster
 	storage  *storage.Storage
@@ -88,14 +88,14 @@ func NewRivals(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Rivals 
 	return &Rivals{
 		cfg:      c.Config,
 		loopTurn: c.Turn,
-		replica:  c.Replica,
+		core:     c.Core,
 		peers:    p,
 		roster:   r,
 		storage:  s,
 	}
 }
 
-// Load resumes any probation and any stop, when the replica starts.
+// Load resumes any probation and any stop, when the core starts.
 func (rs *Rivals) Load() {
 	rs.probation = rs.storage.LoadProbation()
 	rs.updatedAt = rs.loopTurn.Now
@@ -142,7 +142,7 @@ func (rs *Rivals) EndProbation() (done bool) {
 	return rs.storage.SideFiles.IsDurable(datafile.Probation) && !rs.Stopped()
 }
 
-// Work is called in each turn while the replica is open. It reports whether the node has just
+// Work is called in each turn while the core is open. It reports whether the node has just
 // stopped or resumed serving.
 func (rs *Rivals) Work(caughtUp bool) (changed bool) {
 	rs.caughtUp = caughtUp
@@ -171,7 +171,7 @@ func (rs *Rivals) updateContacts() {
 }
 
 func (rs *Rivals) updateProbation() {
-	p, now, era := &rs.probation, rs.loopTurn.Now, rs.replica.Era()
+	p, now, era := &rs.probation, rs.loopTurn.Now, rs.core.Era()
 	// The first change of a cluster with one voter can only add a second.
 	alwaysAlone := era.Era == 1 && era.Members.Voters().Len() == 1 &&
 		era.Members.Disk(rs.cfg.Node) == rs.peers.ownDiskID
@@ -261,7 +261,7 @@ func (rs *Rivals) stopCondition() health.Condition {
 
 // naming returns a condition whose sentence identifies both clusters.
 func (rs *Rivals) naming(name health.Name, r storage.Rival) health.Condition {
-	own := rs.replica.Cluster()
+	own := rs.core.Cluster()
 	return name.Saying("%s (rival node %d has cluster ID %s instead of %x)", name.New().What,
 		r.Node, r.Cluster, own[:8])
 }

@@ -38,7 +38,7 @@ type Succession struct {
 
 	cfg      *base.Config
 	loopTurn *base.Turn
-	core     *recording.Replica
+	core     *recording.Core
 	peers    *Peers
 	roster   *Roster
 
@@ -65,7 +65,7 @@ type Succession struct {
 
 // NewSuccession returns the Succession of a node that has not been stopped.
 func NewSuccession(c base.Context, p *Peers, r *Roster) *Succession {
-	return &Succession{cfg: c.Config, loopTurn: c.Turn, core: c.Replica, peers: p, roster: r}
+	return &Succession{cfg: c.Config, loopTurn: c.Turn, core: c.Core, peers: p, roster: r}
 }
 
 // Load resumes this node's own claim, and any stop in the replicated state, after the log's replay.
@@ -113,7 +113,7 @@ func (s *Succession) OnHello(h *wire.Hello) {
 	}
 }
 
-// Work is called in each turn while the replica is open. It reports whether the node has just
+// Work is called in each turn while the core is open. It reports whether the node has just
 // stopped or resumed serving.
 func (s *Succession) Work(memo string, caughtUp bool) (changed bool) {
 	s.caughtUp = caughtUp

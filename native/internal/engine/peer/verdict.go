@@ -143,7 +143,7 @@ func (hc *HashChecker) recordRejectedResult(slot paxos.Slot) {
 	v.Result = &rejectedResult{
 		Slot:   slot,
 		Digest: hc.Results.digestAt(slot),
-		Chosen: hc.replica.Prefix(),
+		Chosen: hc.core.Prefix(),
 	}
 	v.resultReplaced = false
 	hc.Results.doubtFrom = 0 // any earlier doubt has been resolved

@@ -17,7 +17,7 @@ import (
 )
 
 // witnessConn is this node's connection to the cluster's witness, a voter that has no state
-// machine. The replica decides when to use the witness.
+// machine. The core decides when to use the witness.
 type witnessConn struct {
 	node      paxos.NodeID // 0: there is none
 	url       string
@@ -74,7 +74,7 @@ func witnessTLS(peers *tls.Config, address string) *tls.Config {
 // WitnessVoter returns the configuration entry of node id if it is a witness in the current or the
 // newest configuration. Otherwise it returns the zero Member.
 func (p *Peers) WitnessVoter(id paxos.NodeID) paxos.Member {
-	for _, m := range [...]paxos.Members{p.replica.Era().Members, p.replica.Members()} {
+	for _, m := range [...]paxos.Members{p.core.Era().Members, p.core.Members()} {
 		if m.Witnesses().Has(id) {
 			return m.Member(id)
 		}
@@ -146,7 +146,7 @@ func (p *Peers) SingleCopies() paxos.Slot {
 	if w.node == 0 || w.configEntry.Load().Life == 0 {
 		return 0
 	}
-	members := p.replica.Members()
+	members := p.core.Members()
 	forgotten := paxos.Slot(max(w.firstKeptSlot.Load(), 1) - 1)
 	other := (members.Voters() &^ members.Witnesses()).Without(p.cfg.Node).Next(0)
 	if other == paxos.NoNode {
@@ -155,13 +155,13 @@ func (p *Peers) SingleCopies() paxos.Slot {
 	if w.diskID.IsWitness() && w.diskID != w.configEntry.Load().Disk && !p.Connected().Has(other) {
 		forgotten = paxos.Forever // the witness has lost its storage
 	}
-	last := min(forgotten, p.replica.Prefix())
+	last := min(forgotten, p.core.Prefix())
 	return last - min(p.peerInfo.Nodes[other].Prefix, last)
 }
 
 func (p *Peers) diagnoseWitness(w *witnessConn, err error) health.Condition {
 	voter := w.configEntry.Load()
-	lacks := uint64(p.replica.Prefix()) + 1
+	lacks := uint64(p.core.Prefix()) + 1
 	switch kept := w.firstKeptSlot.Load(); {
 	case wire.WitnessRefused(err):
 		return health.WitnessUnusable.Saying("witness %d cannot vote: %v", w.node, err)
@@ -248,7 +248,7 @@ func (w *witnessConn) fillMemberInfo(m *Member) {
 // Compose calls member.Cluster.Compose with this node's view of the cluster.
 func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, member.Refusal, error) {
 	cluster := member.Cluster{
-		Replica:   p.replica,
+		Core:      p.core,
 		Peers:     p.peerInfo,
 		Connected: p.connectedWithKnownDisk() &^ p.excludedPeers,
 		Replicas:  p.connectedReplicas(),

@@ -88,10 +88,10 @@ func (hc *HashChecker) deferToSoundPeers() {
 	sound &= hc.voters
 	hc.soundPeers.Store(uint32(sound))
 
-	if hc.replica.Role() != paxos.Leader {
+	if hc.core.Role() != paxos.Leader {
 		return
 	}
-	for sound != 0 && hc.replica.Transfer(sound.Next(0)) != paxos.Taken {
+	for sound != 0 && hc.core.Transfer(sound.Next(0)) != paxos.Taken {
 		sound = sound.Without(sound.Next(0))
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func TestPeerThatReportsAChangedReplayOutvotesNobody(t *testing.T) {
 	p := newTestPeers()
-	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
+	k := &HashChecker{cfg: p.cfg, core: p.core, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	k.Executed(5, 1)
 	for id := paxos.NodeID(2); id <= 3; id++ {

@@ -19,7 +19,7 @@ const (
 	maxUnwrittenBytes = 256 << 20
 )
 
-// transcriptWriter writes the recorded inputs of a replica to a file. The zero value records
+// transcriptWriter writes the recorded inputs of a core to a file. The zero value records
 // nothing.
 type transcriptWriter struct {
 	transcript paxos.Transcript
@@ -97,8 +97,8 @@ func (w *transcriptWriter) flushIfLarge() {
 // NextWrite returns a function that writes the buffered recording, or nil if no write is due. The
 // function may be called on another goroutine, and its result must be passed to Wrote. Until then,
 // pass true for busy in any further calls of NextWrite.
-func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
-	f := &r.recorder
+func (c *Core) NextWrite(now paxos.Time, busy bool) (write func() error) {
+	f := &c.recorder
 	if len(f.transcript) > maxUnwrittenBytes {
 		f.stopOnError(errors.New("its disk is too slow"))
 	}
@@ -118,8 +118,8 @@ func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
 }
 
 // Wrote handles the result of a write. An error ends the recording, but does not affect the
-// replica.
-func (r *Replica) Wrote(err error) { r.recorder.stopOnError(err) }
+// core.
+func (c *Core) Wrote(err error) { c.recorder.stopOnError(err) }
 
 func (w *transcriptWriter) close() error {
 	w.flush()

@@ -64,7 +64,7 @@ func (ps *Proposals) hasDiskSpaceToRetry(p *Proposal) bool {
 	switch {
 	case !space.RefusesWrites():
 		return true
-	case ps.replica.Role() != paxos.Leader:
+	case ps.core.Role() != paxos.Leader:
 		// The leader refuses every new copy, but an earlier one may still be executed.
 		return ps.loopTurn.Now < p.dueAt
 	}

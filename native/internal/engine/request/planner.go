@@ -16,7 +16,7 @@ import (
 // state that a new leader would need: any step that is lost is repeated at the next check.
 type membershipReconciler struct {
 	cfg        *base.Config
-	replica    *recording.Replica
+	core       *recording.Core
 	peers      *peer.Peers
 	applyQueue *apply.Queue
 	proposals  *Proposals
@@ -36,7 +36,7 @@ func (mr *membershipReconciler) advance(now paxos.Time) {
 	}
 	mr.nextCheckAt = now + base.StatusPeriod
 
-	r := mr.replica
+	r := mr.core
 	memo := mr.applyQueue.Summary.Memo
 	leads := r.IsOpen() && r.Role() == paxos.Leader
 	if !leads || !mr.idle() {
@@ -142,7 +142,7 @@ func (mr *membershipReconciler) addressIfConnected(id paxos.NodeID) string {
 // is harmless, because only the first change based on a given configuration has any effect.
 func (mr *membershipReconciler) promote(now paxos.Time, id paxos.NodeID) {
 	m, waits, err := mr.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
-	if r := mr.replica; err == nil && !waits.Refuses() {
+	if r := mr.core; err == nil && !waits.Refuses() {
 		r.Reconfigure(r.Era().Era, &m)
 	}
 }
@@ -166,7 +166,7 @@ func (mr *membershipReconciler) cancelJoin(id paxos.NodeID) bool {
 func (mr *membershipReconciler) proposeMembershipPlans(all *member.Plans, old string) {
 	command := mr.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
 	mr.pendingUpdate, mr.updateBallot =
-		mr.proposals.enqueueAtCurrentBallot(command), mr.replica.Ballot()
+		mr.proposals.enqueueAtCurrentBallot(command), mr.core.Ballot()
 }
 
 // idle reports whether no command that changes the announced members is in flight. While one is,

@@ -26,7 +26,7 @@ type Proposal struct {
 	ballot        paxos.Ballot // the ballot at which it was proposed or forwarded
 	boundToBallot bool         // only this node may propose it, and only at that ballot
 	urgent        bool         // it is queued before all non-urgent commands
-	slot          paxos.Slot   // its slot, if it was proposed to the local replica
+	slot          paxos.Slot   // its slot, if it was proposed to the local core
 
 	line       *line // its place in the queue, or nil
 	prev, next *Proposal
@@ -63,7 +63,7 @@ type proposalState uint8
 
 const (
 	proposalQueued    proposalState = iota // in the queue
-	proposalProposed                       // proposed to the local replica
+	proposalProposed                       // proposed to the local core
 	proposalForwarded                      // sent to a leader
 	proposalAnswered                       // the client or forwarding peer has its answer
 )
@@ -87,7 +87,7 @@ func NewProposal(command []byte, w Waiter) *Proposal {
 type Proposals struct {
 	cfg        *base.Config
 	loopTurn   *base.Turn
-	replica    *recording.Replica
+	core       *recording.Core
 	counters   *base.Counters
 	peers      *peer.Peers
 	reads      *Reads
@@ -125,7 +125,7 @@ func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, mac
 	return &Proposals{
 		cfg:             c.Config,
 		loopTurn:        c.Turn,
-		replica:         c.Replica,
+		core:            c.Core,
 		counters:        c.Counters,
 		peers:           p,
 		reads:           r,
@@ -211,7 +211,7 @@ func (ps *Proposals) enqueueAtCurrentBallot(command []byte) *Proposal {
 	ps.clients.Commands.Add(1)
 	p := &Proposal{
 		command:       command,
-		ballot:        ps.replica.Ballot(),
+		ballot:        ps.core.Ballot(),
 		boundToBallot: true,
 		urgent:        ps.cfg.Codec.IsUrgent(command),
 	}
@@ -249,17 +249,17 @@ func (ps *Proposals) batchInFlight() bool {
 		return ps.clients.numWakingCallers.Load() > 0
 	}
 	_, blocks := p.waiter.(*Call)
-	pendingHere := p.state == proposalProposed && (blocks || p.slot > ps.replica.Prefix())
+	pendingHere := p.state == proposalProposed && (blocks || p.slot > ps.core.Prefix())
 	return p.state == proposalForwarded || pendingHere
 }
 
-// dispatchOne proposes or forwards the next command of the queue. It reports false if the replica
+// dispatchOne proposes or forwards the next command of the queue. It reports false if the core
 // can take no command now.
 func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 	ps.assignID(p)
-	if ps.replica.Role() == paxos.Leader {
+	if ps.core.Role() == paxos.Leader {
 		e := paxos.Entry{Kind: paxos.Value, Client: p.id.Client, Seq: p.id.Seq, Data: p.command}
-		slot, refusal := ps.replica.Propose(&e)
+		slot, refusal := ps.core.Propose(&e)
 		switch refusal {
 		case paxos.Taken:
 		case paxos.TooLarge, paxos.Malformed:
@@ -277,13 +277,13 @@ func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 			return false
 		}
 
-		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, ps.replica.Ballot(), now
+		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, ps.core.Ballot(), now
 		p.deadline = now + 2*ps.noLeaderTimeout
 		ps.lastProposedSlot = slot
 		ps.noteGrowth(p)
 		ps.window.noteCommandSent(now, uint64(slot), len(p.command))
 	} else {
-		p.state, p.ballot = proposalForwarded, ps.replica.Ballot()
+		p.state, p.ballot = proposalForwarded, ps.core.Ballot()
 		p.leader = p.ballot.Node()
 		p.deadline = now + 2*ps.noLeaderTimeout
 		// The window tracks commands in order, so it cannot count one that has been overtaken.
@@ -397,7 +397,7 @@ func (ps *Proposals) finishWith(p *Proposal, r *base.Result) {
 	ps.clients.queueResult(p.waiter, r)
 }
 
-// OnOutcomes handles the outcomes of the commands proposed to the local replica. A chosen command
+// OnOutcomes handles the outcomes of the commands proposed to the local core. A chosen command
 // is answered later, when it is executed.
 func (ps *Proposals) OnOutcomes(outcomes []paxos.Fate) {
 	for i := range outcomes {

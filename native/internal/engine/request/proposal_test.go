@@ -30,7 +30,7 @@ func newTestReads() *Reads {
 	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
 	cfg := &base.Config{Node: 3, Election: time.Second, Codec: testCodec{},
 		Logger: slog.New(slog.DiscardHandler)}
-	c := base.Context{Config: cfg, Turn: turn, Replica: recording.New(nil),
+	c := base.Context{Config: cfg, Turn: turn, Core: recording.New(nil),
 		Counters: new(base.Counters)}
 	p := peer.NewPeers(c, paxos.DiskID{3})
 	return NewReads(c, p, peer.NewPairs(c, p, func() bool { return false }),
@@ -53,7 +53,7 @@ func answerOf(clients *Clients, r *request) *Call {
 // 2.
 func oneForwardedProposal() (*Proposals, *Proposal) {
 	reads := newTestReads()
-	c := base.Context{Config: reads.cfg, Turn: reads.loopTurn, Replica: reads.replica,
+	c := base.Context{Config: reads.cfg, Turn: reads.loopTurn, Core: reads.core,
 		Counters: reads.counters}
 	k := NewProposals(c, reads.peers, reads, reads.clients, reads.applyQueue,
 		&storage.Storage{Journal: new(storage.Journal)})

@@ -56,7 +56,7 @@ func NewProbe(w Waiter, then func()) *Read {
 type Reads struct {
 	cfg         *base.Config
 	loopTurn    *base.Turn
-	replica     *recording.Replica
+	core        *recording.Core
 	counters    *base.Counters
 	peers       *peer.Peers
 	quorumPairs *peer.Pairs
@@ -85,7 +85,7 @@ func NewReads(c base.Context, p *peer.Peers, pairs *peer.Pairs, clients *Clients
 	return &Reads{
 		cfg:         c.Config,
 		loopTurn:    c.Turn,
-		replica:     c.Replica,
+		core:        c.Core,
 		counters:    c.Counters,
 		peers:       p,
 		quorumPairs: pairs,
@@ -140,9 +140,9 @@ func (rs *Reads) Batching() (bool, paxos.Time) { return rs.batcher.holding, rs.b
 func (rs *Reads) Released() bool { return rs.batcher.holding && !rs.inFlight() }
 
 // Dispatch asks for one leadership confirmation that covers all waiting reads. A leader starts a
-// confirmation round in its replica, and a follower asks the leader for the read index.
+// confirmation round in its core, and a follower asks the leader for the read index.
 func (rs *Reads) Dispatch(now paxos.Time) {
-	r := rs.replica
+	r := rs.core
 	// A former leader may never answer, so ask its successor without waiting for a timeout.
 	if len(rs.awaitingLeader) > 0 && r.Ballot() != rs.askedBallot {
 		rs.awaitingLeader = rs.resolveBatchesUpTo(rs.awaitingLeader, rs.lastRequestSeq, 0, false)
@@ -166,7 +166,7 @@ func (rs *Reads) OnReconnect(peer paxos.NodeID) {
 		rs.askedBallot = 0
 	}
 	// The leader answers on the connection that it dials, and finishes that handshake last.
-	if rs.replica.LiveLeader() == peer {
+	if rs.core.LiveLeader() == peer {
 		rs.unreliableUntil = rs.loopTurn.Now + base.TimeoutPeriod
 	}
 }
@@ -174,12 +174,12 @@ func (rs *Reads) OnReconnect(peer paxos.NodeID) {
 // requestIndex sends the leader one request for the read index of all waiting reads.
 func (rs *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 	rs.lastRequestSeq++
-	rs.askedBallot = rs.replica.Ballot()
+	rs.askedBallot = rs.core.Ballot()
 	p := rs.peers
 	vouched := paxos.Ballot(0)
 	id := frame.ID{Client: rs.processID, Seq: rs.lastRequestSeq}
 	if rs.quorumPairs.Allows(leader) {
-		vouched = rs.replica.Vouch()
+		vouched = rs.core.Vouch()
 	}
 	if vouched == 0 {
 		p.Send(leader, wire.Bulk, frame.AppendReadIndex(p.Buffer(), p.Tag(), id))
@@ -276,8 +276,8 @@ func (rs *Reads) OnExecuted(to paxos.Slot) {
 		switch {
 		case r.index <= to:
 			rs.complete(r, nil)
-		case r.vouchedBallot != 0 && r.vouchedBallot != rs.replica.Ballot() &&
-			r.index > rs.replica.Prefix():
+		case r.vouchedBallot != 0 && r.vouchedBallot != rs.core.Ballot() &&
+			r.index > rs.core.Prefix():
 			// The index may not be chosen, and the new leader may never fill its slot.
 			r.firstIndexRequestSeq = 0
 			r.vouchedBallot = 0
@@ -292,17 +292,17 @@ func (rs *Reads) OnExecuted(to paxos.Slot) {
 // OnReadIndex handles a peer's request for the read index.
 func (rs *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
 	if f.Kind == frame.VouchedRead && rs.quorumPairs.Allows(from) {
-		if index, ok := rs.replica.ReadFor(from, life, f.Ballot); ok {
+		if index, ok := rs.core.ReadFor(from, life, f.Ballot); ok {
 			rs.sendReadIndexResult(from, f.ID, index, true)
 			return
 		}
 	}
-	if rs.replica.Role() == paxos.Leader && rs.numFromPeers < maxForwardedReads {
-		if round, refusal := rs.replica.Read(now); refusal == paxos.Taken {
+	if rs.core.Role() == paxos.Leader && rs.numFromPeers < maxForwardedReads {
+		if round, refusal := rs.core.Read(now); refusal == paxos.Taken {
 			r := &Read{batchNumber: round, noLeaderDeadline: paxos.Never}
 			r.id = f.ID
 			r.from = from
-			r.deadline = paxos.Never // the replica ends each round, confirmed or not
+			r.deadline = paxos.Never // the core ends each round, confirmed or not
 			rs.awaitingQuorum = append(rs.awaitingQuorum, r)
 			rs.numFromPeers++
 			return
@@ -356,7 +356,7 @@ func (rs *Reads) CheckTimeouts(now paxos.Time) {
 	}
 	rs.awaitingLeader = rs.resolveBatchesUpTo(rs.awaitingLeader, lost, 0, false)
 
-	leaderless := rs.replica.LiveLeader() == paxos.NoNode
+	leaderless := rs.core.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
 		if !r.overdue(now) && (!leaderless || now < r.noLeaderDeadline) {
 			return false

@@ -20,7 +20,7 @@ const incompleteMarkerText = "synod incomplete 2\n" +
 // complete state at any time, the node serves local reads, however stale they are. Once the current
 // process has caught up with the cluster, the node also serves watches.
 type Readiness struct {
-	replica *recording.Replica
+	core    *recording.Core
 	reads   *Reads
 	storage *storage.Storage
 
@@ -34,7 +34,7 @@ type Readiness struct {
 
 // NewReadiness returns a Readiness. Call Load to read its state from the disk.
 func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
-	return &Readiness{replica: c.Replica, reads: reads, storage: s, ready: make(chan struct{})}
+	return &Readiness{core: c.Core, reads: reads, storage: s, ready: make(chan struct{})}
 }
 
 // CaughtUp reports whether this process has caught up at least once. Any goroutine may call it.
@@ -75,7 +75,7 @@ func (r *Readiness) Check(now paxos.Time) (reached bool) {
 	files := r.storage.SideFiles
 	switch {
 	case r.caughtUp.Load():
-		if r.catchUpLSN != 0 && r.replica.Durable() >= r.catchUpLSN {
+		if r.catchUpLSN != 0 && r.core.Durable() >= r.catchUpLSN {
 			r.catchUpLSN = 0
 			files.Set(datafile.Incomplete, nil)
 		}
@@ -85,11 +85,11 @@ func (r *Readiness) Check(now paxos.Time) (reached bool) {
 		if r.caughtUp.Load() && !base.Closed(r.ready) {
 			// A crash would lose the records that are not durable yet, so keep INCOMPLETE until
 			// they are.
-			r.catchUpLSN = r.replica.Written()
+			r.catchUpLSN = r.core.Written()
 			close(r.ready)
 			return true
 		}
-	case r.catchUpRead == nil && r.replica.LiveLeader() != paxos.NoNode:
+	case r.catchUpRead == nil && r.core.LiveLeader() != paxos.NoNode:
 		r.catchUpRead = r.reads.enqueueWithoutDeadline()
 		r.catchUpFrom = now
 	}

@@ -26,7 +26,7 @@ const (
 type Recency struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
-	replica  *recording.Replica
+	core     *recording.Core
 	reads    *Reads
 	storage  *storage.Storage
 
@@ -49,7 +49,7 @@ type timedRead struct {
 
 // NewRecency returns a Recency that knows nothing yet.
 func NewRecency(c base.Context, reads *Reads, s *storage.Storage) *Recency {
-	return &Recency{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, reads: reads, storage: s}
+	return &Recency{cfg: c.Config, loopTurn: c.Turn, core: c.Core, reads: reads, storage: s}
 }
 
 // Load resumes from the saved result, after the log has been replayed.
@@ -59,7 +59,7 @@ func (r *Recency) Load() {
 	}
 	r.latest = r.storage.LoadRecency()
 	// After the clock was set back, the data would look more recent than it is.
-	if at := r.latest.CompleteAt(r.replica.Prefix()); at.Before(r.loopTurn.Wall) {
+	if at := r.latest.CompleteAt(r.core.Prefix()); at.Before(r.loopTurn.Wall) {
 		r.completeAt = at
 	}
 }
@@ -88,7 +88,7 @@ func (r *Recency) Work() {
 		newest := r.pending[len(r.pending)-1].beganAt
 		isDue = isDue && now-newest >= (now-r.pending[0].beganAt)/recencyLagShare
 	}
-	if isDue && r.replica.LiveLeader() != paxos.NoNode {
+	if isDue && r.core.LiveLeader() != paxos.NoNode {
 		r.pending = append(r.pending, timedRead{r.reads.enqueueWithoutDeadline(), now, r.loopTurn.Wall})
 		r.nextReadAt = now + recencyReadInterval
 	}
@@ -100,10 +100,10 @@ func (r *Recency) Work() {
 func (r *Recency) save(now paxos.Time) {
 	if r.unsavedLSN == 0 && r.latest != r.unsaved && now >= r.nextSaveAt {
 		r.unsaved = r.latest
-		r.unsavedLSN = r.replica.Written()
+		r.unsavedLSN = r.core.Written()
 		r.nextSaveAt = now + recencySaveInterval
 	}
-	if r.unsavedLSN != 0 && r.replica.Durable() >= r.unsavedLSN {
+	if r.unsavedLSN != 0 && r.core.Durable() >= r.unsavedLSN {
 		r.storage.SaveRecency(r.unsaved)
 		r.unsavedLSN = 0
 	}

@@ -14,7 +14,7 @@ import (
 // from the node itself, or from a peer that believes this node to be the leader.
 //
 // Every request takes the same path. It waits until a leader is known. It then goes to the local
-// replica if this node is the leader, and is forwarded otherwise. It is resent if no answer
+// core if this node is the leader, and is forwarded otherwise. It is resent if no answer
 // arrives, and is answered by its deadline at the latest.
 type request struct {
 	id       frame.ID     // identifies the request across nodes

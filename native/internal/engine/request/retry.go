@@ -23,14 +23,14 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 		case p.state == proposalQueued: // scanQueue handles queued commands
 		case stranded || !ps.clientWaits(now, p, p.deadline):
 			silent = append(silent, p)
-		case ps.replica.Ballot() != p.ballot: // FollowLeader handles the commands of earlier leaders
+		case ps.core.Ballot() != p.ballot: // FollowLeader handles the commands of earlier leaders
 		case p.state == proposalForwarded && ps.shouldResendToLeader(now, p):
 			silent = append(silent, p)
 		}
 	}
 
 	// The leader silently drops a command whose client has gone, and nobody resends it.
-	if !awaited && ps.replica.LiveLeader() != ps.cfg.Node &&
+	if !awaited && ps.core.LiveLeader() != ps.cfg.Node &&
 		now-ps.window.progressAt > paxos.Time(base.ResendAfter) {
 		ps.window.forgetCommands()
 	}
@@ -66,8 +66,8 @@ func (ps *Proposals) FollowLeader() (progressed bool) {
 		return true
 	}
 
-	ballot := ps.replica.Ballot()
-	if ballot == ps.barrierBallot || ps.replica.LiveLeader() == paxos.NoNode {
+	ballot := ps.core.Ballot()
+	if ballot == ps.barrierBallot || ps.core.LiveLeader() == paxos.NoNode {
 		return false
 	}
 	ps.barrierBallot = ballot

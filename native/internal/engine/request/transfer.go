@@ -19,7 +19,7 @@ type leadershipTransfer struct {
 // Transfers tracks the leadership transfers in progress.
 type Transfers struct {
 	cfg           *base.Config
-	replica       *recording.Replica
+	core          *recording.Core
 	peers         *peer.Peers
 	clients       *Clients
 	pickSuccessor func() paxos.NodeID
@@ -32,7 +32,7 @@ func NewTransfers(c base.Context, p *peer.Peers, clients *Clients,
 	choose func() paxos.NodeID) *Transfers {
 	return &Transfers{
 		cfg:           c.Config,
-		replica:       c.Replica,
+		core:          c.Core,
 		peers:         p,
 		clients:       clients,
 		pickSuccessor: choose,
@@ -65,7 +65,7 @@ func (ts *Transfers) Work(now paxos.Time) {
 // advanceLeaderTransfer advances a transfer, and reports whether it is still in progress.
 func (ts *Transfers) advanceLeaderTransfer(now paxos.Time, t *leadershipTransfer,
 	connected paxos.NodeSet) bool {
-	r := ts.replica
+	r := ts.core
 	switch {
 	case !r.IsOpen():
 		return false

@@ -9,35 +9,35 @@ import (
 )
 
 // entryReplayer executes chosen entries in the state machine, starting at the slot where the replay
-// failed. Its replica only keeps track of the configurations and builds messages. It is never
+// failed. Its core only keeps track of the configurations and builds messages. It is never
 // started.
 type entryReplayer struct {
-	replica    *recording.Replica
+	core       *recording.Core
 	applyQueue *apply.Queue
 }
 
-// newEntryReplayer takes over the state machine from the replica and the queue of the failed
+// newEntryReplayer takes over the state machine from the core and the queue of the failed
 // replay.
 func newEntryReplayer(cfg *base.Config, turn *base.Turn, core *paxos.Config,
-	failed *recording.Replica, q *apply.Queue, m base.Machine) (*entryReplayer, error) {
-	s := &entryReplayer{replica: recording.New(cfg.Logger)}
-	s.applyQueue = apply.NewQueue(base.Context{Config: cfg, Turn: turn, Replica: s.replica}, m)
+	failed *recording.Core, q *apply.Queue, m base.Machine) (*entryReplayer, error) {
+	s := &entryReplayer{core: recording.New(cfg.Logger)}
+	s.applyQueue = apply.NewQueue(base.Context{Config: cfg, Turn: turn, Core: s.core}, m)
 	s.applyQueue.OnExecuted = func(paxos.Slot, []paxos.Entry, []base.Result) {}
 	s.applyQueue.OnAdopted = func(paxos.Slot, *base.Summary) {}
 	s.applyQueue.MaxClientID = q.MaxClientID
-	if err := s.replica.Open(core); err != nil {
+	if err := s.core.Open(core); err != nil {
 		return nil, err
 	}
 	var rec paxos.Record
 	failed.Header(&rec)
-	if err := s.replica.Replay(&rec); err != nil || !failed.Checkpoint(&rec) {
+	if err := s.core.Replay(&rec); err != nil || !failed.Checkpoint(&rec) {
 		return s, err
 	}
-	return s, s.replica.Replay(&rec)
+	return s, s.core.Replay(&rec)
 }
 
 // appliedSlot returns the last slot that the machine has executed.
-func (r *entryReplayer) appliedSlot() paxos.Slot { return r.replica.Prefix() }
+func (r *entryReplayer) appliedSlot() paxos.Slot { return r.core.Prefix() }
 
 // execute executes the entry of the next slot.
 func (r *entryReplayer) execute(e paxos.Entry) error {

@@ -23,7 +23,7 @@ var littleEndian = binary.LittleEndian
 // itself, the highest client ID (8 bytes), and then the state machine's data. The record also
 // identifies the cluster; see State.Cluster.
 type State struct {
-	Record      paxos.Record // of kind Snapshot; shares no memory with the replica
+	Record      paxos.Record // of kind Snapshot; shares no memory with the core
 	MaxClientID uint64       // the highest client id in the log up to here
 
 	Frozen io.WriterTo // the state that is to be written

@@ -86,10 +86,10 @@ func (r *Reporter) lagConditions(s *Status) (set health.Set) {
 // keeps the leadership, while its reads wait for entries that cannot be chosen. Full disks do not
 // count, because clients must reach the leader to delete keys.
 func (r *Reporter) peerDisksCondition(s *Status) (none health.Condition) {
-	if s.Leader != s.Node || !r.replica.IsOpen() {
+	if s.Leader != s.Node || !r.core.IsOpen() {
 		return none
 	}
-	members := r.replica.Members()
+	members := r.core.Members()
 	var failed paxos.NodeSet
 	for _, report := range r.peerReports() {
 		if report.Conditions.Has(health.DiskUnwritable, health.DiskStalled) {
@@ -119,7 +119,7 @@ func (r *Reporter) peerConditions() (set health.Set) {
 			lost := health.LostRecords.Saying(
 				"node %d has lost log records (old copy or bad disk), so it is refused",
 				id)
-			set.Add(lost.About(id).At(id, !mostForgot && r.replica.LiveLeader() != paxos.NoNode))
+			set.Add(lost.About(id).At(id, !mostForgot && r.core.LiveLeader() != paxos.NoNode))
 		}
 		if at := r.replacedAt[id]; at != 0 && r.loopTurn.Now-at < replacementNoteTime {
 			set.Add(health.DiskReplaced.New().About(id))

@@ -407,7 +407,7 @@ func (ev *Events) emitChosen(s paxos.Slot, e *paxos.Entry) {
 }
 
 // Role emits an event if the node has become the leader or has stepped down.
-func (ev *Events) Role(r *recording.Replica) {
+func (ev *Events) Role(r *recording.Core) {
 	ev.recordCauseOfCampaign(r)
 	if leads := r.Role() == paxos.Leader; leads != ev.isLeader {
 		ev.isLeader = leads

@@ -86,7 +86,7 @@ func (ev *Events) Stopped(err error) {
 }
 
 // RecordContacts records which peers have fallen silent or have come back.
-func (ev *Events) RecordContacts(r *recording.Replica, all []wire.PeerStatus) {
+func (ev *Events) RecordContacts(r *recording.Core, all []wire.PeerStatus) {
 	if !r.IsOpen() {
 		return
 	}

@@ -18,7 +18,7 @@ const (
 	recorderFlushBytes = 256 << 10
 )
 
-// Flight is the flight recorder. It collects a node's events and its replica's inputs, and
+// Flight is the flight recorder. It collects a node's events and its core's inputs, and
 // periodically writes them to a flight.Store in the background. A nil *Flight records nothing.
 type Flight struct {
 	// The methods of Store may block, so the event loop must not call them.
@@ -26,16 +26,16 @@ type Flight struct {
 
 	cfg      *base.Config
 	loopTurn *base.Turn
-	replica  *recording.Replica
+	core     *recording.Core
 	events   *Events
 
 	eventLines              []byte
-	replicaInputs           paxos.Excerpt
+	coreInputs              paxos.Excerpt
 	electionOrFaultBuffered bool       // the buffered data includes an election or a fault
 	nextFlushAt             paxos.Time // when the buffered data is next queued for writing
 	eventFileBytesLeft      int        // the bytes left in the current file of events
 	inputFileBytesLeft      int        // the same for the file of inputs
-	stateTooLargeToRecord   bool       // the replica's state is too large to record
+	stateTooLargeToRecord   bool       // the core's state is too large to record
 	fileLacksState          bool       // the current file of events needs appendStandingState
 
 	quiet quietState
@@ -55,7 +55,7 @@ type flightRecorderBatch struct {
 
 // BeginFlight starts the flight recorder, or returns nil if it is disabled. Call it after the log
 // replay, which need not be recorded, and before the event loop runs.
-func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
+func (ev *Events) BeginFlight(r *recording.Core, s *storage.Storage) *Flight {
 	c := ev.cfg
 	dir := ev.cfg.Dir
 	if c.Files != nil {
@@ -72,7 +72,7 @@ func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight 
 	f := &Flight{
 		cfg:      c,
 		loopTurn: ev.loopTurn,
-		replica:  r,
+		core:     r,
 		events:   ev,
 		Store:    flight.Open(dir, int(c.FlightBytes), recorderSpaceChecker(c, s), c.Logger),
 	}
@@ -153,7 +153,7 @@ func (f *Flight) Work() {
 
 func (f *Flight) isFlushDue() bool {
 	return f.electionOrFaultBuffered || f.loopTurn.Now >= f.nextFlushAt ||
-		len(f.replicaInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft)
+		len(f.coreInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft)
 }
 
 func (f *Flight) onRecordingWritten() error {
@@ -183,17 +183,17 @@ func (f *Flight) queueRecordedData(p flight.Part) bool {
 func (f *Flight) queueEventsAndInputs() {
 	f.queueEventLines()
 	f.queueHeldImage()
-	if b := f.replicaInputs.Take(); len(b) > 0 {
+	if b := f.coreInputs.Take(); len(b) > 0 {
 		f.inputFileBytesLeft = max(f.inputFileBytesLeft-len(b), 0)
 		part := flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.electionOrFaultBuffered}
 		if !f.queueRecordedData(part) {
-			// inputs were dropped, so start a new file with the replica's state
+			// inputs were dropped, so start a new file with the core's state
 			f.inputFileBytesLeft = 0
 		}
 	}
 	f.electionOrFaultBuffered = false
-	if f.inputFileBytesLeft == 0 && f.replica.IsOpen() && !f.stateTooLargeToRecord {
-		f.beginReplicaInputsFile()
+	if f.inputFileBytesLeft == 0 && f.core.IsOpen() && !f.stateTooLargeToRecord {
+		f.beginCoreInputsFile()
 	}
 }
 
@@ -216,7 +216,7 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 		return false
 	}
 	if p.Begins {
-		// The first file needs it too, because a replica can start before the recorder does.
+		// The first file needs it too, because a core can start before the recorder does.
 		f.fileLacksState = true
 		f.eventFileBytesLeft = f.Store.FileBytes()
 	}
@@ -224,11 +224,11 @@ func (f *Flight) queueEvents(p flight.Part) bool {
 	return true
 }
 
-// beginReplicaInputsFile starts a new file for the replica's recorded inputs. The file begins with
-// a copy of the replica's current state.
-func (f *Flight) beginReplicaInputsFile() {
-	f.replica.BeginExcerpt(&f.replicaInputs, f.cfg.Epoch.UnixMicro())
-	image := f.replicaInputs.Take()
+// beginCoreInputsFile starts a new file for the core's recorded inputs. The file begins with
+// a copy of the core's current state.
+func (f *Flight) beginCoreInputsFile() {
+	f.core.BeginExcerpt(&f.coreInputs, f.cfg.Epoch.UnixMicro())
+	image := f.coreInputs.Take()
 	f.stateTooLargeToRecord = len(image) > 2*f.Store.FileBytes()
 	if f.stateTooLargeToRecord {
 		f.cfg.Logger.Warn(
@@ -238,5 +238,5 @@ func (f *Flight) beginReplicaInputsFile() {
 		f.inputFileBytesLeft = f.Store.FileBytes()
 		return
 	}
-	f.replica.EndExcerpt()
+	f.core.EndExcerpt()
 }

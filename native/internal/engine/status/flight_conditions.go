@@ -68,8 +68,8 @@ func (f *Flight) appendStandingState(lines []byte) []byte {
 
 	ev := f.events
 	// A node that has not joined a cluster, or is restoring its files, knows no configuration.
-	if f.replica.IsOpen() {
-		era := f.replica.Era()
+	if f.core.IsOpen() {
+		era := f.core.Era()
 		ev.beginConfigureLine(&era, events.Repeated)
 		ev.addFormatField()
 		lines = ev.appendUnnumberedLine(lines)

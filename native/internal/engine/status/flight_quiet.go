@@ -21,7 +21,7 @@ const (
 	recorderQuietAfter = 10 * paxos.Time(time.Second)
 	// minQuietHistory is the least time for which a quiet recorder keeps events in memory.
 	minQuietHistory = 5 * time.Second
-	// minQuietInputBytes is the least amount of inputs that is worth a new image of the replica.
+	// minQuietInputBytes is the least amount of inputs that is worth a new image of the core.
 	minQuietInputBytes = 32 << 10
 )
 
@@ -39,7 +39,7 @@ type quietState struct {
 	// olderBytes is the size of that part. With a single part, a discard could erase a peer's last
 	// heartbeat just before the peer is missed.
 	olderBytes int
-	// heldImage is the replica's state at the start of Flight.replicaInputs, if inputs before those
+	// heldImage is the core's state at the start of Flight.coreInputs, if inputs before those
 	// have been discarded.
 	heldImage []byte
 }
@@ -51,18 +51,18 @@ func (f *Flight) NoteActivity() {
 	}
 }
 
-// noteContacts treats a change of the leader, or of the peers that the replica hears, as activity.
+// noteContacts treats a change of the leader, or of the peers that the core hears, as activity.
 // Not every such change has an event of its own.
 func (f *Flight) noteContacts() {
 	var heard paxos.NodeSet
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if _, lately := f.replica.Heard(id); lately {
+		if _, lately := f.core.Heard(id); lately {
 			heard = heard.With(id)
 		}
 	}
 
 	q := &f.quiet
-	if leader := f.replica.LiveLeader(); leader != q.leader || heard != q.heard {
+	if leader := f.core.LiveLeader(); leader != q.leader || heard != q.heard {
 		q.leader = leader
 		q.heard = heard
 		f.NoteActivity()
@@ -73,8 +73,8 @@ func (f *Flight) noteContacts() {
 func (f *Flight) updateQuiet() bool {
 	q := &f.quiet
 	now := f.loopTurn.Now
-	if f.replica.IsOpen() && f.replica.Prefix() != q.chosen {
-		q.chosen = f.replica.Prefix()
+	if f.core.IsOpen() && f.core.Prefix() != q.chosen {
+		q.chosen = f.core.Prefix()
 		f.NoteActivity()
 	}
 
@@ -109,10 +109,10 @@ func (f *Flight) workQuietly() {
 		q.olderBytes = len(f.eventLines)
 	}
 
-	if len(f.replicaInputs.Transcript) > max(minQuietInputBytes, len(q.heldImage)) {
-		f.replicaInputs.Take()
-		f.replica.BeginExcerpt(&f.replicaInputs, f.cfg.Epoch.UnixMicro())
-		q.heldImage = append(q.heldImage[:0], f.replicaInputs.Take()...)
+	if len(f.coreInputs.Transcript) > max(minQuietInputBytes, len(q.heldImage)) {
+		f.coreInputs.Take()
+		f.core.BeginExcerpt(&f.coreInputs, f.cfg.Epoch.UnixMicro())
+		q.heldImage = append(q.heldImage[:0], f.coreInputs.Take()...)
 	}
 
 	if now >= q.markAt {
@@ -129,7 +129,7 @@ func (f *Flight) queueIdleMark() {
 
 	ev := f.events
 	ev.beginJSONLine(trace.Note)
-	ev.addBallotField(`,"ballot":`, liveLeaderBallot(f.replica))
+	ev.addBallotField(`,"ballot":`, liveLeaderBallot(f.core))
 	ev.addTextField(`,"note":`, events.Idle)
 	if f.queueEvents(flight.Part{Bytes: ev.appendUnnumberedLine(lines)}) {
 		f.pendingBatch.hasMark = true
@@ -150,6 +150,6 @@ func (f *Flight) queueHeldImage() {
 		return
 	}
 	// The inputs are useless without the image, so start a new file with the current state.
-	f.replicaInputs.Take()
+	f.coreInputs.Take()
 	f.inputFileBytesLeft = 0
 }

@@ -21,11 +21,11 @@ import (
 )
 
 // Metrics are the Prometheus metrics that every replicated state machine has. Collect runs on other
-// goroutines, which must not touch the replica. The event loop therefore copies the replica's
+// goroutines, which must not touch the core. The event loop therefore copies the core's
 // numbers here twice a second.
 type Metrics struct {
 	cfg            *base.Config
-	replica        *recording.Replica
+	core           *recording.Core
 	counters       *base.Counters
 	network        base.Network
 	storage        *storage.Storage
@@ -34,7 +34,7 @@ type Metrics struct {
 	fsyncHistogram *metric.Histogram
 
 	mu               sync.Mutex // guards what follows
-	replicaCounters  []uint64   // indexed by paxos.Counter; empty before bootstrap
+	coreCounters     []uint64   // indexed by paxos.Counter; empty before bootstrap
 	queuedCommands   int        // commands that have not been given to a leader yet
 	inFlightCommands int        // commands of this node's clients that were given to a leader
 	leaderPatience   time.Duration
@@ -45,7 +45,7 @@ func NewMetrics(c base.Context, r *Reporter, clients *request.Clients,
 	s *storage.Storage) *Metrics {
 	return &Metrics{
 		cfg:            c.Config,
-		replica:        c.Replica,
+		core:           c.Core,
 		counters:       c.Counters,
 		storage:        s,
 		reporter:       r,
@@ -75,18 +75,18 @@ func (m *Metrics) Synced(took time.Duration) {
 	}
 }
 
-// Copy saves the queue lengths, the replica's counters and the patience of its watchdog for Collect.
+// Copy saves the queue lengths, the core's counters and the patience of its watchdog for Collect.
 // The event loop calls it.
 func (m *Metrics) Copy(queued, open int, watchdog *paxos.Watchdog) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.queuedCommands = queued
 	m.inFlightCommands = open
-	m.replicaCounters = m.replicaCounters[:0]
-	if r := m.replica; r.IsOpen() {
+	m.coreCounters = m.coreCounters[:0]
+	if r := m.core; r.IsOpen() {
 		m.leaderPatience = time.Duration(watchdog.Patience())
 		for i := range paxos.Counters() {
-			m.replicaCounters = append(m.replicaCounters, r.Counter(paxos.Counter(i)))
+			m.coreCounters = append(m.coreCounters, r.Counter(paxos.Counter(i)))
 		}
 	}
 }
@@ -163,7 +163,7 @@ var (
 		"The number of pending commands that have been given to a leader.")
 	queuedCommandsMetric = Describe("commands_queued",
 		"The number of pending commands that are waiting for a leader or for their turn.")
-	replicaEventsMetric = Describe("replica_total",
+	coreEventsMetric = Describe("replica_total",
 		"The replica's other event counts, such as campaigns, resent batches and contradictions. "+
 			"The label \"what\" names the event.", "what")
 	refusedCommandsMetric = Describe("refused_total",
@@ -198,13 +198,13 @@ var (
 
 // Collect reports all metrics.
 func (m *Metrics) Collect(out metric.Sink) {
-	m.collectReplica(out)
+	m.collectCore(out)
 	m.collectCounters(out)
 	m.collectPeers(out)
 	m.collectDisk(out)
 }
 
-func (m *Metrics) collectReplica(out metric.Sink) {
+func (m *Metrics) collectCore(out metric.Sink) {
 	s := m.reporter.Health(m.cfg.Env.Now())
 	for _, k := range health.Table {
 		if k.Scope == health.OfAssessment {
@@ -270,7 +270,7 @@ func (m *Metrics) collectReplicas(out metric.Sink, s *Status) {
 	}
 }
 
-// collectCounters reports the replica's refusals and drops as metrics of their own, and all of its
+// collectCounters reports the core's refusals and drops as metrics of their own, and all of its
 // other counters as synod_replica_total.
 func (m *Metrics) collectCounters(out metric.Sink) {
 	for why := range base.DropReasons {
@@ -285,7 +285,7 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 	open := m.inFlightCommands
 	queued := m.queuedCommands
 	patience := m.leaderPatience
-	counters := slices.Clone(m.replicaCounters)
+	counters := slices.Clone(m.coreCounters)
 	m.mu.Unlock()
 
 	out.Gauge(inFlightCommandsMetric, float64(open))
@@ -298,7 +298,7 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 		} else if reason, is := strings.CutPrefix(name, "drop_"); is {
 			out.Count(droppedMessagesMetric, v, "replica_"+reason)
 		} else {
-			out.Count(replicaEventsMetric, v, name)
+			out.Count(coreEventsMetric, v, name)
 		}
 	}
 }

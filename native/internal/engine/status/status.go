@@ -86,7 +86,7 @@ type Reporter struct {
 
 	cfg         *base.Config
 	loopTurn    *base.Turn
-	replica     *recording.Replica
+	core        *recording.Core
 	counters    *base.Counters
 	diskID      paxos.DiskID
 	peers       *peer.Peers
@@ -127,7 +127,7 @@ func NewReporter(c base.Context, p *peer.Peers, hashes *peer.HashChecker, roster
 	return &Reporter{
 		cfg:            c.Config,
 		loopTurn:       c.Turn,
-		replica:        c.Replica,
+		core:           c.Core,
 		counters:       c.Counters,
 		diskID:         paxos.DiskID(s.Log.ID()),
 		peers:          p,
@@ -189,10 +189,10 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.RefusesWrites()
 
-	if p := r.replica; p.IsOpen() {
+	if p := r.core; p.IsOpen() {
 		s.Cluster = p.Cluster()
 		s.Predecessor = r.Succession.Predecessor()
-		leader := r.replica.LiveLeader()
+		leader := r.core.LiveLeader()
 		if leader != s.Leader && leader != paxos.NoNode {
 			r.leaderChanges.Add(1)
 		}
@@ -240,7 +240,7 @@ func (r *Reporter) expectsLeaderSoon() bool {
 		return false
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if _, heard := r.replica.Heard(id); heard && id != r.cfg.Node {
+		if _, heard := r.core.Heard(id); heard && id != r.cfg.Node {
 			return true
 		}
 	}
@@ -255,7 +255,7 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 		members[i].Priority = int(r.Priority(members[i].Node))
 	}
 
-	if !r.sawContradiction && r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
+	if !r.sawContradiction && r.core.IsOpen() && r.core.Counter(paxos.Contradictions) > 0 {
 		r.sawContradiction = true
 		r.cfg.Logger.Error(health.Contradiction.New().String())
 	}
@@ -279,9 +279,9 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	s := r.lastStatus
 	r.mu.Unlock()
 
-	if r.replica.IsOpen() {
-		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
-			liveLeaderBallot(r.replica).Round(), func() string { return s.Observed().WhyNoLeader() })
+	if r.core.IsOpen() {
+		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.core.LiveLeader(),
+			liveLeaderBallot(r.core).Round(), func() string { return s.Observed().WhyNoLeader() })
 	}
 
 	r.peers.Announce(all, members)
@@ -292,8 +292,8 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 }
 
 // liveLeaderBallot returns the ballot of the current leader, or 0 if none is known. It can be higher
-// than the replica's promise, because a node follows a leader whose election it has missed.
-func liveLeaderBallot(r *recording.Replica) paxos.Ballot {
+// than the core's promise, because a node follows a leader whose election it has missed.
+func liveLeaderBallot(r *recording.Core) paxos.Ballot {
 	if r.LiveLeader() == paxos.NoNode {
 		return 0
 	}
@@ -301,7 +301,7 @@ func liveLeaderBallot(r *recording.Replica) paxos.Ballot {
 }
 
 func (r *Reporter) unreplicatedSlotCount() paxos.Slot {
-	if !r.replica.IsOpen() {
+	if !r.core.IsOpen() {
 		return 0
 	}
 	return r.peers.SingleCopies()

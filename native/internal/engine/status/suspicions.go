@@ -14,7 +14,7 @@ import (
 // The periodic check of the peers would record them only after the election has ended.
 
 // PeerStopped records a suspicion if the peer whose process has stopped is this node's leader.
-func (ev *Events) PeerStopped(r *recording.Replica, peer paxos.NodeID) {
+func (ev *Events) PeerStopped(r *recording.Core, peer paxos.NodeID) {
 	if peer == r.Leader() {
 		ev.recordEarlySuspicion(peer, events.ConnectionClosed)
 	}
@@ -51,7 +51,7 @@ func (ev *Events) noteMessageFrom(sender paxos.NodeID) {
 
 // recordCauseOfCampaign records a suspicion if the node has just become a candidate, and its leader
 // is silent. A leader that hands over is not.
-func (ev *Events) recordCauseOfCampaign(r *recording.Replica) {
+func (ev *Events) recordCauseOfCampaign(r *recording.Core) {
 	now := ev.loopTurn.Now
 	if leader := r.Leader(); leader != paxos.NoNode && leader != ev.followed.id {
 		ev.followed = followedLeader{leader, now}

@@ -12,7 +12,7 @@ import (
 // votingCondition explains why this node does not vote. It returns no condition if it votes, or if
 // it is a replica.
 func (r *Reporter) votingCondition() health.Condition {
-	p := r.replica
+	p := r.core
 	switch {
 	case r.peers.Duplicate() != "":
 		return health.Duplicate.New().Advising("stop this process and remove %s (%s)", r.cfg.Dir,

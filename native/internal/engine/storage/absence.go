@@ -25,12 +25,12 @@ func (a *absentVoters) noteConnections(s *Storage, connected paxos.NodeSet) {
 	}
 
 	for id := connected.Next(0); id != paxos.NoNode; id = connected.Next(id + 1) {
-		if chosen, _ := s.replica.Heard(id); chosen >= s.Files.Inventory().Covered() {
+		if chosen, _ := s.core.Heard(id); chosen >= s.Files.Inventory().Covered() {
 			a.nodes = a.nodes.Without(id)
 		}
 	}
 
-	m := s.replica.Members()
+	m := s.core.Members()
 	disconnected := a.connected &^ connected
 	a.nodes = (a.nodes | disconnected) & m.Voters() &^ m.Witnesses()
 	a.connected = connected
@@ -42,7 +42,7 @@ func (a *absentVoters) logToKeep(s *Storage, stopped <-chan struct{}) paxos.Slot
 	kept := s.Files.Inventory()
 	for id := a.nodes.Next(0); id != paxos.NoNode; id = a.nodes.Next(id + 1) {
 		// Skip a voter that needs a snapshot anyway.
-		if chosen, _ := s.replica.Heard(id); chosen >= s.Journal.obsoleteUpTo {
+		if chosen, _ := s.core.Heard(id); chosen >= s.Journal.obsoleteUpTo {
 			after = min(after, chosen)
 		}
 	}

@@ -92,7 +92,7 @@ func (s *Storage) newDirectoryCheck(stopping bool) directoryCheck {
 	// Even a deleted directory may have been moved to another file system. If it came back, two
 	// disks would have one ID, and the older one could vote against the promises of the newer. That
 	// is harmless only for a node that has no peers.
-	alone := s.replica.IsOpen() && s.HasOnlyCopy != nil && s.HasOnlyCopy()
+	alone := s.core.IsOpen() && s.HasOnlyCopy != nil && s.HasOnlyCopy()
 	// A directory that still exists may return, and would then lack the writes that went to its
 	// replacement. Wait for it as long as possible, which is until the node stops.
 	return directoryCheck{storage: s, recreateIfDeleted: alone, recreateIfMoved: alone && stopping}

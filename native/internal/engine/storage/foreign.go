@@ -90,7 +90,7 @@ func (s *Storage) IsForeign(slot paxos.Slot) bool {
 }
 
 // withLoggedConfigurations adds to an Owner the configurations that follow from the newest snapshot
-// that it recognizes, and from the chosen entries after it. Only a replica can tell which changes
+// that it recognizes, and from the chosen entries after it. Only a core can tell which changes
 // took effect. Any error ends the search, because the real replay reports it.
 func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *diskIdentity,
 	snapshots []*snapshot.State) *snapshot.Owner {
@@ -124,7 +124,7 @@ func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *dis
 				Entries: []paxos.Entry{e},
 			})
 			for r.Drain().More {
-				// Only the replica's state is needed, so discard its output.
+				// Only the core's state is needed, so discard its output.
 			}
 			r.Applied(slot)
 		}

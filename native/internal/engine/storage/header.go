@@ -21,7 +21,7 @@ import (
 //	9       8      highest slot in any record before this segment
 //	17      1      length n of the cluster's name
 //	18      n      name of the cluster
-//	18+n    …      the replica's Format record; empty before bootstrap
+//	18+n    …      the core's Format record; empty before bootstrap
 type Header struct {
 	Node   paxos.NodeID
 	Top    paxos.Slot

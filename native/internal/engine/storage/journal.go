@@ -24,7 +24,7 @@ const (
 	maxReusedBufferBytes = 8 << 20
 )
 
-// Journal writes the replica's records to the log. The event loop encodes records into one buffer
+// Journal writes the core's records to the log. The event loop encodes records into one buffer
 // while a background job writes and syncs a second buffer. All records that arrive during one sync
 // are therefore made durable by the next.
 type Journal struct {
@@ -35,7 +35,7 @@ type Journal struct {
 
 	cfg        *base.Config
 	loopTurn   *base.Turn
-	replica    *recording.Replica
+	core       *recording.Core
 	log        *disk.Log
 	summarizer *Summarizer
 
@@ -143,8 +143,8 @@ func (b *recordBatch) dropNext() {
 	r.data = nil
 }
 
-func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
-	j := &Journal{cfg: cfg, loopTurn: turn, replica: r, summarizer: new(Summarizer)}
+func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Core) *Journal {
+	j := &Journal{cfg: cfg, loopTurn: turn, core: r, summarizer: new(Summarizer)}
 	j.writeJob = base.Job{
 		Kind: base.DiskJob,
 		Work: j.writeIfStillOwn,
@@ -249,8 +249,8 @@ func (j *Journal) Work() {
 		j.truncatingUpTo = j.obsoleteUpTo
 	}
 
-	// A new segment's header comes from the replica, so none can be started before bootstrap.
-	j.startingSegment = j.newSegmentDue && !j.diskFull && now >= j.retryAt && j.replica.IsOpen()
+	// A new segment's header comes from the core, so none can be started before bootstrap.
+	j.startingSegment = j.newSegmentDue && !j.diskFull && now >= j.retryAt && j.core.IsOpen()
 	flushDue := j.unwrittenBytes > 0 && !j.diskFull
 	retryDue := j.diskFull && now >= j.retryAt
 	writes := j.startingSegment || flushDue || retryDue
@@ -280,8 +280,8 @@ func (j *Journal) Work() {
 	// record that is not durable yet, which is safe. A promise that is stored too early only makes
 	// the node reject more, and an incarnation number comes from a configuration that is already
 	// chosen.
-	if j.replica.IsOpen() {
-		j.identityRecord = j.replica.AppendHeader(j.identityRecord[:0])
+	if j.core.IsOpen() {
+		j.identityRecord = j.core.AppendHeader(j.identityRecord[:0])
 	}
 	j.trailer.prepare(j.summarizer)
 
@@ -364,7 +364,7 @@ func (j *Journal) append() error {
 		if err != nil {
 			return err
 		}
-		// The log's record numbers are reported to the replica as durable LSNs, so the two
+		// The log's record numbers are reported to the core as durable LSNs, so the two
 		// numberings must agree.
 		if lsn != uint64(rec.lsn) {
 			return fmt.Errorf("node: record %d became record %d of the log", rec.lsn, lsn)
@@ -377,7 +377,7 @@ func (j *Journal) append() error {
 }
 
 // truncateUpTo removes the segments that contain no slot above the given one. The header of the
-// first remaining segment preserves the replica's state, and was made durable before that segment's
+// first remaining segment preserves the core's state, and was made durable before that segment's
 // first record (B-05). It returns the highest slot in the removed segments.
 func (j *Journal) truncateUpTo(to paxos.Slot) (paxos.Slot, error) {
 	segments := j.log.Segments()

@@ -67,7 +67,7 @@ func (s *Storage) needsSnapshot(start *snapshot.State) bool {
 		}
 	}
 
-	// A replica that starts from a checkpoint cannot send the log before it. A new node needs that
+	// A core that starts from a checkpoint cannot send the log before it. A new node needs that
 	// log if the machine's snapshot has no bytes.
 	if start.Image.Checkpoint {
 		return s.Files.Inventory().Covered() != 0

@@ -140,7 +140,7 @@ func (r *Repair) safeToRestart() bool {
 	}
 
 	j := s.Journal
-	covered := min(j.repairSegment.maxEarlierSlot, s.replica.Prefix())
+	covered := min(j.repairSegment.maxEarlierSlot, s.core.Prefix())
 	attempted := r.snapshotStarted && !s.Snapshots.writing
 	impossible := s.Snapshots.diskWasFull || j.failure.Load() != nil
 	succeeded := !s.Snapshots.lastWriteFailed && !j.newSegmentDue &&

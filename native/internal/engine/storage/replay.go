@@ -12,14 +12,14 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
-// Replay restores the replica and the state machine from the data directory. It loads the newest
+// Replay restores the core and the state machine from the data directory. It loads the newest
 // intact snapshot, ignoring any whose slot is greater than the argument most. It then replays the
 // entries that count according to the Survey, slot by slot. All code that reads the state of a data
 // directory uses Replay.
 //
-// If a chosen entry is lost, Replay stops before it and returns a *disk.CorruptError. The replica
+// If a chosen entry is lost, Replay stops before it and returns a *disk.CorruptError. The core
 // is then open, and the entry can be fetched from a peer. A lost vote in an undecided slot is no
-// error: Replay reports it to the replica, and sets LostVotes.
+// error: Replay reports it to the core, and sets LostVotes.
 func (s *Storage) Replay(most paxos.Slot) (err error) {
 	s.LostVotes = nil
 	s.Survey, err = s.surveyLogForDamage()
@@ -51,7 +51,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 			disk.SnapshotName(uint64(salvagedSlot)))
 	}
 
-	format, err := s.openReplicaWithIdentity(v.identityRecord)
+	format, err := s.openCoreWithIdentity(v.identityRecord)
 	if err != nil {
 		return err
 	}
@@ -75,8 +75,8 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 		return errors.Join(s.Files.Damage(), err) // an older snapshot was not enough
 	}
 
-	// Tell the replica how much of the chosen prefix is on disk. If the snapshot is ahead of the
-	// log, the replica must record that it was installed.
+	// Tell the core how much of the chosen prefix is on disk. If the snapshot is ahead of the
+	// log, the core must record that it was installed.
 	format.Chosen = v.loggedChosenUpTo
 	if err := s.replayRecord(format); err != nil {
 		return err
@@ -84,7 +84,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	return s.replayVotes()
 }
 
-// restoreSnapshot loads a snapshot that has passed its checks into the machine and the replica.
+// restoreSnapshot loads a snapshot that has passed its checks into the machine and the core.
 func (s *Storage) restoreSnapshot(state *snapshot.State) error {
 	s.applyQueue.Adopt(state)
 	err := s.replayRecord(&state.Record)
@@ -100,8 +100,8 @@ func (s *Storage) restoreSnapshot(state *snapshot.State) error {
 // replayChosen executes the chosen entries that follow the snapshot.
 func (s *Storage) replayChosen() error {
 	v := s.Survey
-	for s.replica.Prefix() < v.expectedLog.chosenUpTo {
-		slot := s.replica.Prefix() + 1
+	for s.core.Prefix() < v.expectedLog.chosenUpTo {
+		slot := s.core.Prefix() + 1
 		// The vote of the only voter is chosen at once, so nothing can have replaced it.
 		if !v.HasChosen(slot) && (v.slotIndex.Of(slot) == 0 || !s.isOnlyVoter()) {
 			return s.lostEntryError(slot)
@@ -130,7 +130,7 @@ func (s *Storage) replayChosen() error {
 
 // isOnlyVoter reports whether this disk is the only voter in the first undecided slot.
 func (s *Storage) isOnlyVoter() bool {
-	m := s.replica.Members()
+	m := s.core.Members()
 	return m.Voters().Len() == 1 && m.Disk(s.cfg.Node) == paxos.DiskID(s.Log.ID())
 }
 
@@ -138,13 +138,13 @@ func (s *Storage) isOnlyVoter() bool {
 func (s *Storage) replayVotes() error {
 	v := s.Survey
 	var slots []paxos.Slot
-	for slot := s.replica.Prefix() + 1; slot <= v.expectedLog.maxSlot; slot++ {
+	for slot := s.core.Prefix() + 1; slot <= v.expectedLog.maxSlot; slot++ {
 		if v.expectedLog.ballots.at(slot) != 0 {
 			slots = append(slots, slot)
 		}
 	}
 
-	// The replica requires ballots never to decrease.
+	// The core requires ballots never to decrease.
 	slices.SortStableFunc(slots, func(a, b paxos.Slot) int {
 		return cmp.Compare(v.expectedLog.ballots.at(a), v.expectedLog.ballots.at(b))
 	})
@@ -194,7 +194,7 @@ func (s *Storage) lostEntryError(slot paxos.Slot) error {
 	})
 }
 
-// replayRecord passes a record to the replica, and executes the entries that it makes chosen.
+// replayRecord passes a record to the core, and executes the entries that it makes chosen.
 func (s *Storage) replayRecord(rec *paxos.Record) error {
 	if err := s.applyQueue.Replay(rec); err != nil {
 		return fmt.Errorf("node: replaying the %v record for slot %d of %s: %w", rec.Kind,
@@ -239,12 +239,12 @@ func (s *Storage) Damage() error {
 // state until the next replay loads a snapshot into it.
 func (s *Storage) ResetReplay() error {
 	s.Genesis = nil
-	return s.replica.Reset()
+	return s.core.Reset()
 }
 
-// openReplicaWithIdentity opens the replica as the disk that an encoded Format record describes,
+// openCoreWithIdentity opens the core as the disk that an encoded Format record describes,
 // after checking that it matches this node's settings. It returns the decoded record.
-func (s *Storage) openReplicaWithIdentity(format []byte) (*paxos.Record, error) {
+func (s *Storage) openCoreWithIdentity(format []byte) (*paxos.Record, error) {
 	id, err := parseDiskIdentity(format)
 	if err != nil {
 		return nil, dirConfigMismatchError(s.cfg, "%v", err)
@@ -256,7 +256,7 @@ func (s *Storage) openReplicaWithIdentity(format []byte) (*paxos.Record, error) 
 	if err := checkLimitsMatchGenesis(s.cfg, &id.genesis); err != nil {
 		return nil, err
 	}
-	return &id.record, s.OpenReplica(&id.genesis)
+	return &id.record, s.OpenCore(&id.genesis)
 }
 
 // checkLimitsMatchGenesis checks that the configured limits are those with which the cluster was

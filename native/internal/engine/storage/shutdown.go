@@ -34,7 +34,7 @@ func (s *Storage) BeforeStop(stop func()) {
 	if s.shutdown != nil {
 		return
 	}
-	if !s.replica.IsOpen() {
+	if !s.core.IsOpen() {
 		stop()
 		return
 	}

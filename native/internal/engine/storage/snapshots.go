@@ -124,8 +124,8 @@ func (ss *Snapshots) startIfDue() {
 
 	to := min(s.Files.Inventory().Covered(), ss.retainFilesForPeers())
 	if to > s.Journal.obsoleteUpTo {
-		// Update the replica first, because it decides which entries this node offers to peers.
-		s.replica.Snapshotted(to)
+		// Update the core first, because it decides which entries this node offers to peers.
+		s.core.Snapshotted(to)
 		s.Journal.obsoleteUpTo = to
 	}
 
@@ -245,12 +245,12 @@ func (ss *Snapshots) limitLogForReplicas(logBytes, snapshotBytes int64) {
 // NotePeerProgress takes a peer's report of the last slot that it has executed.
 func (ss *Snapshots) NotePeerProgress(from paxos.NodeID, applied paxos.Slot) {
 	s := ss.storage
-	chosen, _ := s.replica.Heard(from)
+	chosen, _ := s.core.Heard(from)
 	ss.restoringPeers.noteReport(s.loopTurn.Now, from, applied, chosen, s.Journal.obsoleteUpTo)
 	ss.salvagingPeers.nodes = ss.salvagingPeers.nodes.Without(from)
 }
 
-// NotePeerSalvage takes a peer's report that it restores a snapshot before its replica is open.
+// NotePeerSalvage takes a peer's report that it restores a snapshot before its core is open.
 func (ss *Snapshots) NotePeerSalvage(from paxos.NodeID) {
 	ss.salvagingPeers.nodes = ss.salvagingPeers.nodes.With(from)
 }

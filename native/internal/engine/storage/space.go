@@ -180,7 +180,7 @@ func (sp *Space) NoteCluster(lacking paxos.NodeSet, spareBytes int64) {
 // ShouldNotLead reports whether this node cannot write its log while the other voters keep choosing
 // slots. Another node should then take over as leader.
 func (sp *Space) ShouldNotLead() bool {
-	return (sp.Full() || sp.diskStalled) && sp.storage.replica.Prefix() > sp.chosenSlotAtLastWrite
+	return (sp.Full() || sp.diskStalled) && sp.storage.core.Prefix() > sp.chosenSlotAtLastWrite
 }
 
 // checkDiskHealth checks whether log writes are stalled or blocked, and starts measuring the free
@@ -188,7 +188,7 @@ func (sp *Space) ShouldNotLead() bool {
 func (sp *Space) checkDiskHealth() {
 	j := sp.storage.Journal
 	now := sp.storage.loopTurn.Now
-	if sp.storage.replica.IsOpen() {
+	if sp.storage.core.IsOpen() {
 		sp.updateWriteStallFlag()
 	}
 
@@ -270,7 +270,7 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 	s := sp.storage
 	sp.directoryCheck.finish()
 	// A node that waits to join, or for a salvage, does not know yet how much space it needs.
-	if sp.directoryCheck.loss != nil || !s.replica.IsOpen() {
+	if sp.directoryCheck.loss != nil || !s.core.IsOpen() {
 		return nil
 	}
 	if !m.valid {
@@ -347,7 +347,7 @@ func (sp *Space) updateWriteStallFlag() {
 	s := sp.storage
 	busy := s.Journal.BusyFor()
 	if busy == 0 && !s.Journal.diskFull && s.Unwritable() == nil {
-		sp.chosenSlotAtLastWrite = s.replica.Prefix()
+		sp.chosenSlotAtLastWrite = s.core.Prefix()
 	}
 
 	// A process that was suspended during a write has not been waiting for its disk.

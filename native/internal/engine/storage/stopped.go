@@ -24,8 +24,8 @@ const placeholderPeerAddress = "127.0.0.1:0"
 // Stopped is the data directory of a node that is not running. Call Replay to read it.
 type Stopped struct {
 	*Storage
-	Config  *base.Config
-	Replica *recording.Replica
+	Config *base.Config
+	Core   *recording.Core
 	// OnHash, if it is not nil, gets the machine's hash after each slot.
 	OnHash func(slot paxos.Slot, hash uint64)
 }
@@ -57,7 +57,7 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	}
 
 	shared := base.NewContext(&c)
-	s := &Stopped{Config: &c, Replica: shared.Replica}
+	s := &Stopped{Config: &c, Core: shared.Core}
 	q := apply.NewQueue(shared, m)
 	q.OnExecuted = func(first paxos.Slot, _ []paxos.Entry, results []base.Result) {
 		for i := range results {
@@ -155,7 +155,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 }
 
 // writeFirstRecord writes the first record of a new cluster's log, and returns the metadata record
-// for the initial snapshot. Both come from a temporary replica. As the only voter, that replica
+// for the initial snapshot. Both come from a temporary core. As the only voter, that core
 // becomes leader at once and chooses a placeholder command in slot 1. The command is never written,
 // because the snapshot replaces it.
 func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error) {

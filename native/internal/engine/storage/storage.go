@@ -10,7 +10,7 @@
 //
 //   - A snapshot covers the slot, and nothing is needed.
 //   - The slot is chosen. Package salvage fetches its entry from a peer before the node starts.
-//   - The slot is undecided. The node starts, and its replica leaves the slot out of its promises.
+//   - The slot is undecided. The node starts, and its core leaves the slot out of its promises.
 //
 // In each case, and if a running node finds damage, [Repair] then replaces the files from memory.
 // All of this follows the rules of recovery in package disk.
@@ -102,7 +102,7 @@ type Storage struct {
 	LostData error
 	// Foreign lists the snapshots of other clusters that Replay has found.
 	Foreign []*snapshot.ForeignError
-	// Genesis is the cluster's initial configuration. It is nil until the replica is open.
+	// Genesis is the cluster's initial configuration. It is nil until the core is open.
 	Genesis *paxos.Genesis
 	// Upgraded is true if the previous process in this directory may have been an earlier release.
 	Upgraded bool
@@ -121,7 +121,7 @@ type Storage struct {
 
 	cfg                *base.Config
 	loopTurn           *base.Turn
-	replica            *recording.Replica
+	core               *recording.Core
 	applyQueue         *apply.Queue
 	scrubber           *scrubber
 	restartCheck       *restartCheck
@@ -141,7 +141,7 @@ type Storage struct {
 func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, error) {
 	cfg := c.Config
 	turn := c.Turn
-	r := c.Replica
+	r := c.Core
 	j := newJournal(cfg, turn, r)
 	if err := j.open(); err != nil {
 		return nil, err
@@ -154,7 +154,7 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 		SideFiles:  newSideFiles(cfg, turn, j.log),
 		cfg:        cfg,
 		loopTurn:   turn,
-		replica:    r,
+		core:       r,
 		applyQueue: q,
 	}
 
@@ -173,11 +173,11 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 	return s, nil
 }
 
-// OpenReplica opens the replica as a member of the cluster whose initial configuration is g.
-func (s *Storage) OpenReplica(g *paxos.Genesis) error {
+// OpenCore opens the core as a member of the cluster whose initial configuration is g.
+func (s *Storage) OpenCore(g *paxos.Genesis) error {
 	c := s.cfg.Core(*g, paxos.DiskID(s.Log.ID()), s.loopTurn.Random.Uint64())
-	if err := s.replica.Open(c); err != nil {
-		return fmt.Errorf("node: opening the replica: %w", err)
+	if err := s.core.Open(c); err != nil {
+		return fmt.Errorf("node: opening the core: %w", err)
 	}
 
 	s.Genesis = g
@@ -188,7 +188,7 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 }
 
 // Work starts the background jobs that are due. The event loop calls it at the end of each
-// iteration, after it has processed the replica's output.
+// iteration, after it has processed the core's output.
 func (s *Storage) Work() {
 	s.Space.checkDiskHealth()
 	if s.shutdown != nil {
@@ -200,7 +200,7 @@ func (s *Storage) Work() {
 		return
 	}
 
-	if s.replica.IsOpen() {
+	if s.core.IsOpen() {
 		s.Repair.advanceFileReplacement()
 		s.Exports.serveAndPruneSnapshots()
 		s.Snapshots.startIfDue()
@@ -218,5 +218,5 @@ func (s *Storage) Work() {
 func (s *Storage) Close() error {
 	s.scrubber.endPass()
 	s.Summarizer.close()
-	return errors.Join(s.Unwritable(), s.replica.Close(), s.Log.Close())
+	return errors.Join(s.Unwritable(), s.core.Close(), s.Log.Close())
 }

@@ -35,9 +35,9 @@ func newLogBuilder(t *testing.T) *logBuilder {
 	require.NoError(t, h.Log.Replay(nil, nil))
 	g := h.cfg.Genesis()
 	g.Founders[1] = paxos.DiskID(h.Log.ID())
-	require.NoError(t, h.OpenReplica(&g))
+	require.NoError(t, h.OpenCore(&g))
 	var format paxos.Record
-	h.replica.Header(&format)
+	h.core.Header(&format)
 	h.add(format)
 	return h
 }
@@ -122,7 +122,7 @@ func TestUndecidedVoteThatBecomesUnreadableIsNotTakenForAChosenEntry(t *testing.
 	var err error
 	h.Survey, err = h.surveyLogForDamage()
 	require.NoError(t, err)
-	require.NoError(t, h.OpenReplica(g))
+	require.NoError(t, h.OpenCore(g))
 
 	h.disk.Edit("log-00000001", func(b []byte) { b[bytes.Index(b, []byte("record 2."))]++ })
 	err = h.replayVotes()

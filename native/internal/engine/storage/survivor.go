@@ -121,7 +121,7 @@ func readUpToDamage(c base.Config, m base.Machine) (*Survivor, error) {
 }
 
 func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
-	r := s.Replica
+	r := s.Core
 	var damage *disk.CorruptError
 	err := s.Replay(paxos.Forever)
 	if err == nil {
@@ -184,7 +184,7 @@ func (s *Stopped) forceChooseAccepted(v *Survivor) error {
 	var entries []paxos.Entry
 	for i := range v.Limits.Window {
 		var e paxos.Entry
-		if s.Replica.Accepted(v.Chosen+1+paxos.Slot(i), &e) == 0 {
+		if s.Core.Accepted(v.Chosen+1+paxos.Slot(i), &e) == 0 {
 			continue
 		}
 		if i > len(entries) { // after a gap, a command would see a state that no node ever had

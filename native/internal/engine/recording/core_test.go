@@ -23,8 +23,8 @@ func singleNodeConfig() *paxos.Config {
 		Election: 1000, Beat: 100}
 }
 
-// callEveryInput calls every input method of a replica, whether or not the call has an effect.
-func callEveryInput(t *testing.T, r *Replica) map[string]bool {
+// callEveryInput calls every input method of a core, whether or not the call has an effect.
+func callEveryInput(t *testing.T, r *Core) map[string]bool {
 	called := map[string]bool{}
 	var x paxos.Excerpt
 	call := func(name string, in func()) {
@@ -88,11 +88,11 @@ func callEveryInput(t *testing.T, r *Replica) map[string]bool {
 	_, err = p.Play(x.Take())
 	require.NoError(t, err)
 	require.Zero(t, p.Comparison().Different)
-	require.Equal(t, r.replica.AppendState(nil), p.Replica().AppendState(nil))
+	require.Equal(t, r.core.AppendState(nil), p.Replica().AppendState(nil))
 	return called
 }
 
-func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
+func TestReplayingARecordingReproducesTheCoresState(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "run")
 	r := New(slog.New(slog.DiscardHandler))
 	require.False(t, r.IsOpen())
@@ -106,10 +106,10 @@ func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
 	n, err := p.Play(b)
 	require.NoError(t, err)
 	require.Equal(t, len(b), n)
-	require.Equal(t, r.replica.AppendState(nil), p.Replica().AppendState(nil))
+	require.Equal(t, r.core.AppendState(nil), p.Replica().AppendState(nil))
 
 	// Every method of paxos.Replica must be read-only, recorded, or not exposed by the wrapper.
-	queries, own := reflect.TypeFor[State](), reflect.TypeFor[*Replica]()
+	queries, own := reflect.TypeFor[State](), reflect.TypeFor[*Core]()
 	inner := reflect.TypeFor[*paxos.Replica]()
 	for i := range inner.NumMethod() {
 		method := inner.Method(i).Name
@@ -120,11 +120,11 @@ func TestReplayingARecordingReproducesTheReplicasState(t *testing.T) {
 	}
 }
 
-func TestStateQueriesDoNotModifyTheReplica(t *testing.T) {
+func TestStateQueriesDoNotModifyTheCore(t *testing.T) {
 	r := New(slog.New(slog.DiscardHandler))
 	require.NoError(t, r.RecordTo(filepath.Join(t.TempDir(), "run")))
 	callEveryInput(t, r)
-	before := r.replica.AppendState(nil)
+	before := r.core.AppendState(nil)
 	queries := reflect.TypeFor[State]()
 	for i := range queries.NumMethod() {
 		method := reflect.ValueOf(r.State).MethodByName(queries.Method(i).Name)
@@ -137,7 +137,7 @@ func TestStateQueriesDoNotModifyTheReplica(t *testing.T) {
 			in = append(in, arg)
 		}
 		method.Call(in)
-		require.Equal(t, before, r.replica.AppendState(nil), queries.Method(i).Name)
+		require.Equal(t, before, r.core.AppendState(nil), queries.Method(i).Name)
 	}
 	require.NoError(t, r.Close())
 }
