@@ -98,9 +98,9 @@ soak/clients: bin/synod
 
 newer_etcd = $(shell awk '/etcd.api.v3/ { print $$2 }' native/bench/node/etcd.mod)
 imports := {{.ImportPath}} {{.Deps}} {{.TestImports}} {{.XTestImports}}
-# The command and its package revert are always built with the versions in go.mod.
+# The command and its package keychanges are always built with the versions in go.mod.
 etcd_users = $(shell go list -f '$(imports)' ./native/... | \
-	awk '/go.etcd.io.etcd/ { print $$1 }' | grep -vE '/native/(synod|internal/revert)')
+	awk '/go.etcd.io.etcd/ { print $$1 }' | grep -vE '/native/(synod|internal/keychanges)')
 
 # Test the packages that use etcd's Go modules with version 3.7 of those.
 soak/etcd-modules:

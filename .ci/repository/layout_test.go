@@ -94,7 +94,7 @@ var importRules = []importRule{
 	{dir: "native/internal/sim", ownDirs: []string{"core/paxos", "core/trace", "core/invariant",
 		"native/disk", "native/wire", "native/internal/flight", "native/internal/engine",
 		"native/internal/metric", "native/internal/health", "native/internal/timeline",
-		"native/internal/election"},
+		"native/internal/electionreplay"},
 		thirdParty: []string{"*"}},
 	{dir: "native/internal/sim/storesim", ownDirs: []string{"core", "native"},
 		thirdParty: []string{"*"}},

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
-	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/electionreplay"
 	"github.com/synodlab/synod/native/synod/internal/play"
 )
 
@@ -182,11 +182,11 @@ func (p *playProcess) checkElection(t *testing.T, e play.Election, victim int, w
 	}
 
 	var names []string
-	var shown []election.Message
-	stages := map[string]election.Stage{}
+	var shown []electionreplay.Message
+	stages := map[string]electionreplay.Stage{}
 	for _, s := range e.Replay.Stages {
 		t.Logf("%-10s %7s  %s %s", s.Name, s.Elapsed, s.Sentence, s.Detail)
-		require.True(t, !s.Skipped || (s.Name == election.FirstSlot && !writes), e.Trace)
+		require.True(t, !s.Skipped || (s.Name == electionreplay.FirstSlot && !writes), e.Trace)
 		names = append(names, s.Name)
 		shown = append(shown, s.Messages...)
 		stages[s.Name] = s
@@ -201,7 +201,7 @@ func (p *playProcess) checkElection(t *testing.T, e play.Election, victim int, w
 
 	winner := e.Replay.Winner
 	require.NotEqual(t, strconv.Itoa(victim), winner)
-	require.Contains(t, stages[election.Failure].Sentence, fmt.Sprintf("Node %d, the leader", victim))
+	require.Contains(t, stages[electionreplay.Failure].Sentence, fmt.Sprintf("Node %d, the leader", victim))
 	first := func(kind, message string) int {
 		return slices.IndexFunc(kept, func(x traceEvent) bool {
 			return x.Kind == kind && x.Message+x.Note == message
@@ -211,7 +211,7 @@ func (p *playProcess) checkElection(t *testing.T, e play.Election, victim int, w
 		first("send", "prepare"), first("deliver", "promise"), first("lead", "")}, e.Trace)
 
 	// Together with its own vote, the winner has a majority in both phases.
-	others := len(stages[election.Failure].Nodes) / 2
+	others := len(stages[electionreplay.Failure].Nodes) / 2
 	votes := func(stage, kind string) (count int) {
 		for _, m := range stages[stage].Messages {
 			if strings.HasPrefix(m.Label, kind) && m.To == winner && m.Fate == "" {
@@ -221,18 +221,18 @@ func (p *playProcess) checkElection(t *testing.T, e play.Election, victim int, w
 		}
 		return count
 	}
-	require.GreaterOrEqual(t, votes(election.Promises, "promise"), others, e.Trace)
+	require.GreaterOrEqual(t, votes(electionreplay.Promises, "promise"), others, e.Trace)
 	if writes {
-		require.GreaterOrEqual(t, votes(election.FirstSlot, "accepted"), others, e.Trace)
+		require.GreaterOrEqual(t, votes(electionreplay.FirstSlot, "accepted"), others, e.Trace)
 	}
 
 	candidates := map[string]bool{}
-	for _, m := range stages[election.Prepare].Messages {
+	for _, m := range stages[electionreplay.Prepare].Messages {
 		candidates[m.From] = true
 	}
 	require.True(t, candidates[winner])
 	require.Equal(t, len(candidates) > 1,
-		strings.Contains(stages[election.Prepare].Sentence, "competing"))
+		strings.Contains(stages[electionreplay.Prepare].Sentence, "competing"))
 	return len(candidates)
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/electionreplay"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/flight/account"
 	"github.com/synodlab/synod/native/internal/flight/events"
@@ -160,7 +160,7 @@ func (v *accountView) check(random *rand.Rand, isComplete bool) string {
 	if _, err := timeline.Parse(history.Timeline(since).Encode()); err != nil {
 		return err.Error()
 	}
-	for _, e := range election.Find(merged, time.Time{}, election.Pause{}) {
+	for _, e := range electionreplay.Find(merged, time.Time{}, electionreplay.Pause{}) {
 		if problem := v.checkReplay(e); problem != "" {
 			return problem
 		}

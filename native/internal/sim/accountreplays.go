@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/electionreplay"
 )
 
 // checkReplay returns the first problem in the replay of an election, or "".
-func (v *accountView) checkReplay(e election.Election) string {
+func (v *accountView) checkReplay(e electionreplay.Election) string {
 	for _, s := range e.Replay.Stages {
 		c := claim{accountView: *v, at: v.timeOf(s.PictureAt)}
 		c.slack += unwrittenTime // a death may be dated that much too early
 		// A stage without records has no time. The last one shows only the progress of its slot.
-		if s.Skipped || s.Name == election.FirstSlot {
+		if s.Skipped || s.Name == electionreplay.FirstSlot {
 			continue
 		}
 
@@ -28,16 +28,16 @@ func (v *accountView) checkReplay(e election.Election) string {
 	return ""
 }
 
-func (c claim) isDrawnTruly(n election.Node) bool {
+func (c claim) isDrawnTruly(n electionreplay.Node) bool {
 	number, _ := strconv.Atoi(n.Name)
 	id := paxos.NodeID(number)
 	c.Nodes = []uint8{uint8(id)}
 	switch n.Role {
-	case election.Leader:
+	case electionreplay.Leader:
 		return c.leadsDuring(id, c.around(c.at))
-	case election.Stopped:
+	case electionreplay.Stopped:
 		return c.wasSilent() && c.anyLife(id, func(l *processLife) bool { return l.to != foreverDuration })
-	case election.Silent:
+	case electionreplay.Silent:
 		// Followers with requests replace a leader after a shorter silence than wasSilent requires.
 		const shortestDoubt = 100 * time.Millisecond
 		return c.wasSilent() || c.isSilentLeader(id, interval{c.at, c.at + shortestDoubt}) ||

@@ -1,5 +1,5 @@
-// Reads the replay of a real election, which `synod play` has stored in a trace. Package election,
-// in native/internal/election, defines the format and decides everything in it.
+// Reads the replay of a real election, which `synod play` has stored in a trace. Package electionreplay,
+// in native/internal/electionreplay, defines the format and decides everything in it.
 
 import type { Trace } from "./trace";
 import { accountOf } from "./trace-account";

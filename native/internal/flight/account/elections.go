@@ -2,7 +2,7 @@ package account
 
 import "github.com/synodlab/synod/native/internal/flight/events"
 
-// This file gives package election the facts that a replay shares with the account and the timeline.
+// This file gives package electionreplay the facts that a replay shares with the account and the timeline.
 
 // aftermath is how long after its end an outage may still make the leader step down.
 const aftermath = 5 * events.Second

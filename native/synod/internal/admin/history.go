@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/keychanges"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
 // historyFlags are the flags of `synod history`.
 type historyFlags struct {
-	options     revert.HistoryOptions
+	options     keychanges.HistoryOptions
 	period      periodFlags
 	json        bool
 	consistency string
@@ -114,9 +114,9 @@ func (f *historyFlags) run(c *cobra.Command) error {
 
 	f.options.AskAuthors = authorReader{&f.connection, node.Endpoint, log}.authors
 	f.options.Ask = timeReader{&f.connection, node.Endpoint, log}.clock
-	history, err := revert.ReadHistory(ctx, client, f.options)
+	history, err := keychanges.ReadHistory(ctx, client, f.options)
 	// The node may have lost its leader only a moment ago.
-	if errors.Is(err, revert.ErrGaveUp) && !serializable {
+	if errors.Is(err, keychanges.ErrGaveUp) && !serializable {
 		return fmt.Errorf("%w\n%s", err, serializableAdvice)
 	} else if err != nil {
 		return err

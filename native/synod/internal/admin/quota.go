@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/keychanges"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
 
@@ -13,14 +13,14 @@ import (
 // answer. Any of them would raise the alarm, wherever the writes arrive. It returns the zero value
 // if the endpoint does not list the members, and warns of each voter that does not answer.
 func spaceOfVoters(ctx context.Context, connection *remote.Flags, endpoint string,
-	log io.Writer) revert.Space {
+	log io.Writer) keychanges.Space {
 	s, err := connection.AskMembers(ctx, endpoint, remote.AllButReplicas, remote.DownNodeTimeout,
 		nil, nil)
 	if err != nil {
-		return revert.Space{}
+		return keychanges.Space{}
 	}
 
-	space := revert.Space{Used: s.First.Self.QuotaUsed}
+	space := keychanges.Space{Used: s.First.Self.QuotaUsed}
 	for _, m := range s.BestInformed().Members {
 		switch a := s.Answers[m.Node]; {
 		case m.Role != "voter" || m.Witness:

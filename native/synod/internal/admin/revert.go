@@ -19,7 +19,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/synodlab/synod/native/internal/backupfile"
-	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/keychanges"
 	"github.com/synodlab/synod/native/internal/safefile"
 	"github.com/synodlab/synod/native/internal/textfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -28,7 +28,7 @@ import (
 
 // revertFlags are the flags of `synod revert`.
 type revertFlags struct {
-	options          revert.Options
+	options          keychanges.Options
 	revision, backup string
 	yes, listAll     bool
 	period           periodFlags
@@ -67,9 +67,9 @@ flag or the backup is invalid, or if the only failure is that the output could n
 				return cli.BadInput(err)
 			}
 			switch err := f.run(c); {
-			case errors.Is(err, revert.ErrForeignBackup) || errors.Is(err, revert.ErrUntrustedBackup):
+			case errors.Is(err, keychanges.ErrForeignBackup) || errors.Is(err, keychanges.ErrUntrustedBackup):
 				return cli.BadInput(err)
-			case errors.Is(err, revert.ErrDenied):
+			case errors.Is(err, keychanges.ErrDenied):
 				return cli.Failed(fmt.Errorf("%w\n"+deniedAdvice, err, f.options.Prefix))
 			case err != nil:
 				return cli.Failed(errors.New(remote.ErrorWithHint(err)))
@@ -125,7 +125,7 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 			}
 			text = string(content)
 		}
-		if f.options.Mistake, err = revert.ParseRevisions(text); err != nil {
+		if f.options.Mistake, err = keychanges.ParseRevisions(text); err != nil {
 			return fmt.Errorf("--revision: %w", err)
 		}
 	}
@@ -150,10 +150,10 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 }
 
 // newHistoryClient returns a client that begins with the given one of the endpoints.
-func newHistoryClient(connection *remote.Flags, endpoint string, log io.Writer) *revert.Client {
+func newHistoryClient(connection *remote.Flags, endpoint string, log io.Writer) *keychanges.Client {
 	list := connection.Endpoints.List
 	first := slices.Index(list, endpoint)
-	return &revert.Client{
+	return &keychanges.Client{
 		Endpoints: slices.Concat(list[first:], list[:first]),
 		Connect:   connection.Connect,
 		Retrying:  func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) },
@@ -178,7 +178,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	bar := cli.NewBar(log, "reading the history")
 	if f.revision == "" {
 		f.options.Times.Ask = timeReader{&f.connection, client.Endpoints[0], log}.clock
-		listing, err := revert.List(ctx, client, f.options, f.listAll)
+		listing, err := keychanges.List(ctx, client, f.options, f.listAll)
 		bar.End()
 		if err == nil {
 			listing.Print(out)
@@ -186,13 +186,13 @@ func (f *revertFlags) run(c *cobra.Command) error {
 		return err
 	}
 
-	plan, err := revert.NewPlan(ctx, client, f.options)
+	plan, err := keychanges.NewPlan(ctx, client, f.options)
 	bar.End()
 	if err != nil {
 		return err
 	}
 
-	second := &revert.Client{
+	second := &keychanges.Client{
 		Endpoints: client.Endpoints,
 		Connect:   client.Connect,
 		Retrying:  func(error) {},
@@ -203,9 +203,9 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
 	counts := plan.Counts()
 	if counts.Pending() == 0 { // the preview is the only report, so it must name the skipped keys
-		plan.PrintPreview(out, !onScreen || counts[revert.Uncertain] == 0)
+		plan.PrintPreview(out, !onScreen || counts[keychanges.Uncertain] == 0)
 		fmt.Fprintln(out, "\nNothing was changed.")
-		if counts == (revert.Counts{}) && plan.Err() == nil {
+		if counts == (keychanges.Counts{}) && plan.Err() == nil {
 			fmt.Fprintf(log, "synod: warning: there is nothing to revert under %q; check --prefix and --revision\n",
 				f.options.Prefix)
 		} else if plan.Err() == nil {
@@ -221,7 +221,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	checkSpace := func() error {
 		return plan.CheckSpace(ctx, spaceOfVoters(ctx, &f.connection, client.Endpoint(), log))
 	}
-	if err := checkSpace(); errors.Is(err, revert.ErrNoSpace) {
+	if err := checkSpace(); errors.Is(err, keychanges.ErrNoSpace) {
 		return fmt.Errorf("%w\nnothing was changed; %s", err,
 			f.noSpaceAdvice(plan.SafeCompaction(ctx), f.connectionFlags(c)))
 	} else if err != nil {
@@ -239,8 +239,8 @@ func (f *revertFlags) run(c *cobra.Command) error {
 
 	err = applyRevert(ctx, log, plan)
 	// The plan may hold the only copy of the old values, so do not discard them without asking.
-	if lost := plan.Counts()[revert.Uncertain]; err == nil && !f.yes && lost > 0 &&
-		counts[revert.Uncertain] == 0 {
+	if lost := plan.Counts()[keychanges.Uncertain]; err == nil && !f.yes && lost > 0 &&
+		counts[keychanges.Uncertain] == 0 {
 		plan.PrintResult(out, false)
 		if confirmRevert(ctx, out, plan, "Revert the %d uncertain keys too?", lost) == nil {
 			plan.IncludeUncertain = true
@@ -292,7 +292,7 @@ compact at that write's revision with --physical, and run the same revert again`
 func (f *revertFlags) howToContinue(err error, connectionFlags string,
 	safeCompaction func() int64) string {
 	advice := "run the same command to continue"
-	if errors.Is(err, revert.ErrNoSpace) {
+	if errors.Is(err, keychanges.ErrNoSpace) {
 		advice = f.noSpaceAdvice(safeCompaction(), connectionFlags) +
 			"\nbefore you run it again, clear any alarm: synod ctl alarm disarm" + connectionFlags
 	}
@@ -305,7 +305,7 @@ func (f *revertFlags) howToContinue(err error, connectionFlags string,
 }
 
 // confirmRevert asks a question on the terminal, and keeps the plan up to date while it waits.
-func confirmRevert(ctx context.Context, out io.Writer, plan *revert.Plan, question string,
+func confirmRevert(ctx context.Context, out io.Writer, plan *keychanges.Plan, question string,
 	keys int) error {
 	fmt.Fprintf(out, "\n"+question+" Type yes to confirm: ", keys)
 	answer := make(chan string, 1)
@@ -330,7 +330,7 @@ func confirmRevert(ctx context.Context, out io.Writer, plan *revert.Plan, questi
 
 // applyRevert applies a plan and shows its progress. A signal stops it after the current
 // transaction, and a second signal ends the process.
-func applyRevert(ctx context.Context, log io.Writer, plan *revert.Plan) error {
+func applyRevert(ctx context.Context, log io.Writer, plan *keychanges.Plan) error {
 	ctx, stop := cli.InterruptContext(ctx)
 	defer stop()
 	context.AfterFunc(ctx, stop)
@@ -367,7 +367,7 @@ func (f *revertFlags) connectionFlags(c *cobra.Command) (flags string) {
 
 // printUndo prints the command that reverts the given revisions. stopped says that the run ended
 // early.
-func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions, stopped bool) {
+func (f *revertFlags) printUndo(c *cobra.Command, undo keychanges.Revisions, stopped bool) {
 	if len(undo) == 0 {
 		return
 	}

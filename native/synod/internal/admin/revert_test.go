@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/keychanges"
 )
 
 func TestAdviceAfterAnIncompleteRevertNamesItsRisks(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAdviceAfterAnIncompleteRevertNamesItsRisks(t *testing.T) {
 	safe := func() int64 { return 7 }
 	require.NotContains(t, f.howToContinue(interrupted, cluster, safe), "--")
 	require.Regexp(t, "(?s)--physical 7 .*"+cluster+"\n.*synod backup.*disarm"+cluster,
-		f.howToContinue(revert.ErrNoSpace, cluster, safe))
+		f.howToContinue(keychanges.ErrNoSpace, cluster, safe))
 	f.options.Overwrite = true
 	require.Contains(t, f.howToContinue(interrupted, cluster, safe), "--overwrite")
 }

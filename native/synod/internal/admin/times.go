@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/internal/keychanges"
 	"github.com/synodlab/synod/native/internal/revtime"
 	"github.com/synodlab/synod/native/synod/internal/remote"
 )
@@ -34,7 +34,7 @@ func (f *periodFlags) register(flags *pflag.FlagSet) {
 
 func (f *periodFlags) isSet() bool { return f.since != "" || f.until != "" }
 
-func (f *periodFlags) parse(now time.Time) (t revert.Times, err error) {
+func (f *periodFlags) parse(now time.Time) (t keychanges.Times, err error) {
 	if f.since != "" {
 		if t.Since, err = revtime.ParseStart(f.since, now); err != nil {
 			return t, fmt.Errorf("--since: %w", err)
@@ -59,7 +59,7 @@ type timeReader struct {
 	log        io.Writer // for warnings
 }
 
-// clock implements revert.Times.Ask. A listing is useful without times, so it never fails.
+// clock implements keychanges.Times.Ask. A listing is useful without times, so it never fails.
 func (r timeReader) clock(ctx context.Context, cluster uint64) *revtime.Clock {
 	others := sync.OnceValue(func() []revtime.Source { return r.askOthers(ctx, cluster) })
 	first, err := r.ask(ctx, r.endpoint, cluster, remote.RequestTimeout)

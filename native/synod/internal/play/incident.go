@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/trace"
-	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/electionreplay"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/timeline"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -37,7 +37,7 @@ type Incident struct {
 // An Election is the replay of one election, and the trace that stores it.
 type Election struct {
 	SharedTrace
-	Replay election.Replay `json:"replay"`
+	Replay electionreplay.Replay `json:"replay"`
 }
 
 // A SharedTrace is a trace that the page can send as a link or as a file.
@@ -52,7 +52,7 @@ type incident struct {
 	cluster *localCluster
 	id      int
 	from    time.Time
-	pause   election.Pause
+	pause   electionreplay.Pause
 	ctx     context.Context // ends when another incident replaces this one
 	cancel  context.CancelFunc
 	ready   chan struct{} // closed after the first merge
@@ -128,7 +128,7 @@ func (in *incident) merge() {
 	in.mergedAt = time.Now()
 }
 
-func describeIncident(recordings []*flight.Recording, from time.Time, pause election.Pause) Incident {
+func describeIncident(recordings []*flight.Recording, from time.Time, pause electionreplay.Pause) Incident {
 	t := flight.MergeSince(recordings, from)
 	_, excerpt := cli.TraceLink(t.Log, "")
 	result := Incident{
@@ -137,7 +137,7 @@ func describeIncident(recordings []*flight.Recording, from time.Time, pause elec
 		Timeline:    t.Timeline,
 		Elections:   []Election{},
 	}
-	for _, e := range election.Find(t, from, pause) {
+	for _, e := range electionreplay.Find(t, from, pause) {
 		lines := (&flight.Trace{Log: e.Log}).Lines()
 		result.Elections = append(result.Elections, Election{newSharedTrace(lines, e.Log), e.Replay})
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/electionreplay"
 )
 
 // byHand is the key of the incident that no step has caused.
@@ -44,7 +44,7 @@ func (all *incidents) hold() {
 }
 
 // endStep starts to merge the trace of a step, and returns the number of its incident.
-func (all *incidents) endStep(name string, began time.Time, pause election.Pause, failed bool) int {
+func (all *incidents) endStep(name string, began time.Time, pause electionreplay.Pause, failed bool) int {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.isHeld = false

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/synodlab/synod/native/internal/election"
+	"github.com/synodlab/synod/native/internal/electionreplay"
 	"github.com/synodlab/synod/native/internal/flight"
 )
 
@@ -119,7 +119,7 @@ func (s *step) run(ctx context.Context) {
 	// The page can restart a node that an interrupted step leaves stopped, but cannot resume one.
 	err = errors.Join(err, s.cluster.setFrozen(s.victim, false))
 
-	var pause election.Pause
+	var pause electionreplay.Pause
 	// Only the complete measurement of a leader's failure says how long an election has taken.
 	if err == nil && s.hitsLeader {
 		pause.Leader = strconv.Itoa(s.victim.id)
