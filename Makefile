@@ -350,7 +350,7 @@ variant := bin/variant-$(PGO)-$(embedded_page)
 compile := go build -pgo=$(PGO) $(stamp) $(lean) $(addprefix -overlay=,$(overlay))
 
 bin/synod: $(core) $(call go_in,native playground) native/synod/default.pgo \
-		native/synod/licenses.txt $(call all_in,native/synod/internal/setup/templates) \
+		native/synod/internal/app/licenses.txt $(call all_in,native/synod/internal/setup/templates) \
 		$(or $(overlay),playground/released/page.zip) $(variant) $(head)
 	$(compile) -o $@ ./native/synod
 

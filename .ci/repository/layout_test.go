@@ -333,12 +333,13 @@ func TestImportRulesRefuseForbiddenImports(t *testing.T) {
 	require.False(t, isUnderAny("osmosis", bannedInCore))
 }
 
-// The groups of subcommands share only cli and remote, so each can be read by itself.
+// The groups of subcommands share only cli and remote, so each can be read by itself. Package app
+// assembles them.
 func TestSubcommandPackagesDoNotImportEachOther(t *testing.T) {
 	const internal = "native/synod/internal/"
 	seen := 0
 	for _, s := range goFiles(t) {
-		if !strings.HasPrefix(s.dir, internal) || s.isTest() {
+		if !strings.HasPrefix(s.dir, internal) || s.isTest() || s.inDir(internal+"app") {
 			continue
 		}
 		seen++

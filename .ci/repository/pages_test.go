@@ -188,7 +188,7 @@ func brokenMentions(text string, pages map[string]string) (broken []string) {
 // Errors, help texts, alert rules, comments and slow tests all name pages of the manual.
 func TestDocsThatTheCodeNamesExist(t *testing.T) {
 	pages := markdownFiles(t)
-	pages["native/synod/testdata/README.md"] = ""
+	pages["native/synod/tests/testdata/README.md"] = ""
 	textFiles := []string{"", ".go", ".ts", ".js", ".mjs", ".html", ".json", ".jsonc", ".yaml",
 		".yml", ".toml", ".txt", ".model", ".synod", ".service", ".sh"}
 	for _, name := range testenv.ProjectFiles(t, repoRoot) {

@@ -74,7 +74,7 @@ func TestOpeningARecordingFromAnotherSynodVersionShowsAWarning(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	read := func(name string) []byte {
-		b, err := os.ReadFile("../../native/synod/testdata/" + name)
+		b, err := os.ReadFile("../../native/synod/tests/testdata/" + name)
 		require.NoError(t, err)
 		return b
 	}
