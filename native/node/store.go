@@ -46,12 +46,10 @@ type stateMachine struct {
 	responseArena     []byte // memory for the next short responses
 	appliedSlot       paxos.Slot
 	scannedKeys       int64 // by the entries of the log, in every store that this machine has had
-	largeValueBytes   int64 // likewise; see base.Summary
 	leaseExpirer      leaseExpirer
 	compactor         compactor
 	multipartCommands multipartCommandTracker
 	batchStartedAt    paxos.Time
-	batchGeneration   uint64 // storeGeneration at that time
 }
 
 // storeSummary is an immutable summary of the store, which requests can read without taking its
@@ -78,7 +76,6 @@ func newStateMachine(cfg *base.Config) *stateMachine {
 // BeginBatch implements base.Machine.
 func (m *stateMachine) BeginBatch() {
 	m.mu.Lock()
-	m.batchGeneration = m.storeGeneration.Load()
 	if m.onBatchApplied != nil {
 		m.batchStartedAt = m.cfg.Now()
 	}
@@ -92,25 +89,10 @@ func (m *stateMachine) EndBatch() {
 	}
 	s := m.store
 	now := &storeSummary{s.Stats(), s.Level(), s.Auth(), s.Sweeping(), s.LargeValues()}
-	was := m.latestSummary.Swap(now)
-	if was.stats.Alarms != now.stats.Alarms {
+	if was := m.latestSummary.Swap(now); was.stats.Alarms != now.stats.Alarms {
 		logAlarms(m.cfg.Logger, now.stats.Alarms)
 	}
-	// The values of a loaded snapshot are not in the log.
-	if m.storeGeneration.Load() == m.batchGeneration {
-		m.largeValueBytes += largeValueBytesBetween(&was.stats, &now.stats)
-	}
 	m.wakeWaiters()
-}
-
-// largeValueBytesBetween returns how much a store has grown by large values.
-func largeValueBytesBetween(before, after *kv.Stats) int64 {
-	// A restart loads this many bytes in the time that it needs to replay a small write.
-	const bytesPerWrite = 4 << 10
-
-	// A transaction adds several versions, and a compaction removes some.
-	writes := max(after.Versions-before.Versions, after.Revision-before.Revision)
-	return max(after.Bytes-before.Bytes-writes*bytesPerWrite, 0)
 }
 
 // wakeWaiters wakes the goroutines that are waiting for a change. The caller must hold mu.
@@ -245,16 +227,15 @@ func (m *stateMachine) Summary() base.Summary {
 	state := m.latestSummary.Load()
 	t := &state.stats
 	return base.Summary{
-		Hash:            m.store.Hash(),
-		Level:           state.featureLevel,
-		Memo:            m.store.Memo(),
-		Revision:        t.Revision,
-		Bytes:           t.Bytes,
-		SnapshotBytes:   m.estimateSnapshotBytes(t) + m.multipartCommands.totalBytes(),
-		ScannedKeys:     m.scannedKeys,
-		LargeValueBytes: m.largeValueBytes,
-		Shrinking:       state.compactionInProgress,
-		DeletionBytes:   min(t.Bytes, typicalKeyBytes*t.Keys) + snapshotBytesPerVersion*t.Keys,
+		Hash:          m.store.Hash(),
+		Level:         state.featureLevel,
+		Memo:          m.store.Memo(),
+		Revision:      t.Revision,
+		Bytes:         t.Bytes,
+		SnapshotBytes: m.estimateSnapshotBytes(t) + m.multipartCommands.totalBytes(),
+		ScannedKeys:   m.scannedKeys,
+		Shrinking:     state.compactionInProgress,
+		DeletionBytes: min(t.Bytes, typicalKeyBytes*t.Keys) + snapshotBytesPerVersion*t.Keys,
 	}
 }
 

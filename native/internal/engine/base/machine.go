@@ -83,9 +83,6 @@ type Summary struct {
 	// ScannedKeys counts the keys that entries have scanned or sorted since the process began,
 	// including its replay. It is 0 if the machine does not know.
 	ScannedKeys int64
-	// LargeValueBytes counts, for the same entries, the added data that a replay of the log loads as
-	// quickly as a snapshot would. It is 0 if the machine does not know.
-	LargeValueBytes int64
 }
 
 // A View is the information about the cluster that Machine.Tick receives.

@@ -52,7 +52,6 @@ type Snapshots struct {
 	slotAtLastPrune    paxos.Slot // the newest snapshot at the last call of Files.Prune
 	pruneAt            paxos.Time // when Prune is retried for that snapshot
 	scannedKeys        int64      // Summary.ScannedKeys at the last call of forgetGrowth
-	largeValueBytes    int64      // Summary.LargeValueBytes at that time
 	rewriteRequests    []*logRewriteRequest
 	retention          peerRetentions
 	restoringPeers     restoringPeers
@@ -151,7 +150,6 @@ func (ss *Snapshots) startIfDue() {
 func (ss *Snapshots) forgetGrowth() {
 	ss.storage.Journal.bytesSinceSnapshot = 0
 	ss.scannedKeys = ss.storage.applyQueue.Summary.ScannedKeys
-	ss.largeValueBytes = ss.storage.applyQueue.Summary.LargeValueBytes
 }
 
 // growth measures what a restart would have to replay, in bytes of log. A small command may scan
@@ -159,22 +157,7 @@ func (ss *Snapshots) forgetGrowth() {
 func (ss *Snapshots) growth() int64 {
 	scanned := ss.storage.applyQueue.Summary.ScannedKeys - ss.scannedKeys
 	// A sum would bring the snapshots of ordinary loads forward, which scan a little too.
-	return max(ss.storage.Journal.bytesSinceSnapshot-ss.keptLargeValueBytes(), scanned)
-}
-
-// keptLargeValueBytes estimates how much of the log since the last snapshot consists of large values
-// that the state still holds. A snapshot would only copy those, and save neither space nor time.
-func (ss *Snapshots) keptLargeValueBytes() int64 {
-	s := ss.storage
-	added := s.applyQueue.Summary.LargeValueBytes - ss.largeValueBytes
-	// Data that has not enlarged the state has been deleted, or has replaced other data.
-	kept := min(added, s.applyQueue.Summary.Bytes-s.Files.Inventory().Size)
-
-	// Without peers, a snapshot is the only second copy from which damage can be repaired.
-	if kept <= 0 || s.HasOnlyCopy == nil || s.HasOnlyCopy() {
-		return 0
-	}
-	return kept
+	return max(ss.storage.Journal.bytesSinceSnapshot, scanned)
 }
 
 // minCatchUpLogBytes is how large the log may always grow for the sake of a peer that is catching
@@ -188,10 +171,8 @@ const minCatchUpLogBytes = 1 << 30
 func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 	s := ss.storage
 	now := s.loopTurn.Now
-	// A state with large values can be far larger than its last snapshot.
-	stored := max(s.Files.Inventory().Size, s.applyQueue.Summary.Bytes)
-	ss.limitLogForReplicas(s.Journal.Bytes(), stored)
-	size := max(stored, s.Exports.snapshotBytes(), ss.logBytesForRestore)
+	ss.limitLogForReplicas(s.Journal.Bytes(), s.Files.Inventory().Size)
+	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes(), ss.logBytesForRestore)
 	exported := s.Exports.logRetentionSlot()
 	restoring := ss.restoringPeers.logToKeep(now, s.Space.votersLowOnSpace)
 	if now < ss.salvagingPeers.expiresAt {
@@ -270,8 +251,7 @@ func (ss *Snapshots) NoteConnections(connected paxos.NodeSet) {
 // and by half the size of the last snapshot and of the data. Each byte of the log therefore causes
 // about two bytes of snapshot writes, even while the state grows. Waiting for the full size would
 // halve that cost. However, the directory would then peak at five times the size of the data
-// instead of four, and startup would have twice as much log to read. Large values that the state
-// keeps do not count as growth. They lengthen the log only by as much as the snapshots are smaller.
+// instead of four, and startup would have twice as much log to read.
 func (ss *Snapshots) isDue() bool {
 	s := ss.storage
 	if ss.writing || s.loopTurn.Now < ss.pausedUntil {
