@@ -148,6 +148,9 @@ func (s *atomicCommitSite) enterPhase(out *sim.Out, v sim.Value, p transactionPh
 	}
 	if p.decided() {
 		out.Note(sim.Settled, v)
+	}
+	// The timers may belong to another transaction, which is still open.
+	if p.decided() && (s.isRelease014 || s.undecidedTransaction() == nil) {
 		out.Stop(timerCommitRetransmit)
 		if s.hasPhaseTimer() {
 			out.Stop(timerCommitPhaseTimeout)

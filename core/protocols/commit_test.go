@@ -122,6 +122,38 @@ expect *.locks = free
 `)
 }
 
+func TestDecisionOfAnotherTransactionDoesNotCancelATimeout(t *testing.T) {
+	requireMet(t, `protocol three-phase-commit
+coordinator X
+participants A B
+timeout 100ms
+lose canCommit X -> B
+lose every abort X -> B
+A votes no
+X proposes t1
+run 50ms
+crash A
+X proposes t2
+run 30ms
+crash X
+restart A
+run 1s
+expect B.locks = free
+`)
+}
+
+func TestConditionOnAValueCalledNullWaitsForTheVote(t *testing.T) {
+	requireMet(t, `protocol paxos
+proposers P1
+acceptors A1 A2 A3
+crash A1 before sending promise
+P1 proposes null
+run 1s
+expect A2.v_a = null
+expect not A1.v_a = null
+`)
+}
+
 func TestThreePhaseCommitDoesNotWaitForASuspectedNode(t *testing.T) {
 	requireClean(t, `protocol three-phase-commit
 detector accurate 50ms

@@ -104,7 +104,7 @@ func (r *Run) stateValueEqualsUnquoted(c sim.Cell, row int, name, text string) b
 		return true
 	}
 	if c == trace.Empty {
-		return text == r.emptyStateVarSymbol(row, name) || syntax.IsNoValue(text)
+		return text == r.emptyStateVarSymbol(row, name) || isNilLiteral(text) || text == "nothing"
 	}
 	if v, ok := c.Value(); ok {
 		return r.isNameOfValue(text, v) ||

@@ -106,7 +106,7 @@ func (c *defaultsChange) addOption(line string) string {
 	}
 	rest := line[end:]
 	// A line cannot have the option twice. If it names an earlier release, that applies to every
-	// protocol. If it names the newest, then the protocol did not yet accept the option.
+	// protocol. If it names the newest, then its author has chosen to follow later releases.
 	options, _, _ := strings.Cut(rest, "#")
 	if strings.Contains(options, "defaults=") {
 		return line

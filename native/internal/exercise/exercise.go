@@ -284,6 +284,7 @@ func (e *Exercise) run(steps []*scenario.Step) (*scenario.Run, error) {
 	}
 	s.Body = append(s.Body, e.task.Body[e.firstGoal:]...)
 	s.Common = len(s.Body)
+	s.SelectsByContent = true // the steps may, even if the exercise itself does not
 
 	r, err := scenario.Begin(&s, scenario.Setup{})
 	if err == nil {

@@ -76,6 +76,14 @@ func TestSolutionPassesHoweverItIsWritten(t *testing.T) {
 	}
 }
 
+func TestStudentsSelectorMatchesAMessageWithSeveralEntries(t *testing.T) {
+	const start = "protocol multi-paxos batch=5ms\nservers S1..S3\nclients C1 C2\nS1 leads\nrun 50ms\n" +
+		"C1 sends a to S1\nC2 sends b to S1\n"
+	const goal = "expect S1 is down\n"
+	result := checkAnswer(t, start+goal, start+"crash S1 before sending accept(b)\nrun 30ms\n"+goal)
+	require.True(t, result.Passed, result.Reason)
+}
+
 func TestAnswerIsJudgedByTheTeachersGoals(t *testing.T) {
 	for _, own := range []string{"", "expect nothing chosen\n", "expect not chosen milk\n"} {
 		answer := settings + opening + "P2 proposes milk\n" + own

@@ -72,7 +72,7 @@ function withOldDefaults(text: string, { nameParts, option }: DefaultsChange): s
     if (!match || !name || (!isNamedIn(name) && !name.includes("$"))) return line;
     const rest = line.slice(match.length);
     // A line cannot have the option twice. If it names an earlier release, that applies to every
-    // protocol. If it names the newest, then the protocol did not yet accept the option.
+    // protocol. If it names the newest, then its author has chosen to follow later releases.
     if (rest.split("#")[0]!.includes("defaults=")) return line;
     // A comma after the new option would continue its list of values.
     return `${keyword}${name} ${option}${comma ? " " : ""}${rest}`;
