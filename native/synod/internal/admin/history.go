@@ -138,7 +138,8 @@ const serializableAdvice = "add --consistency s to list the versions that the no
 // at a node that has just started.
 func (f *historyFlags) awaitLeader(ctx context.Context, first string) (endpoint string, err error) {
 	const electionTime, pause = 2500 * time.Millisecond, 250 * time.Millisecond
-	ctx, stop := context.WithTimeout(ctx, electionTime)
+	began := time.Now()
+	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 
 	list := f.connection.Endpoints.List
@@ -159,6 +160,11 @@ func (f *historyFlags) awaitLeader(ctx context.Context, first string) (endpoint 
 				}
 				if endpoint == first {
 					lacksLeader.Store(true)
+				}
+
+				timeout := time.Duration(answer.Self.ElectionMS) * time.Millisecond
+				if time.Since(began) > max(electionTime, timeout*5/2) {
+					return
 				}
 			}
 		})
