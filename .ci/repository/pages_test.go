@@ -105,11 +105,6 @@ var sourceGuides = []string{
 	"wasm/README.md",
 }
 
-// toleratedInternalLinks lists, by page, the one internal file to which it may still link.
-var toleratedInternalLinks = map[string]string{
-	"playground/docs/hosting.md": "native/synod/internal/play/doc.go",
-}
-
 func TestDocsForUsersDoNotLinkToInternalPackages(t *testing.T) {
 	for name, text := range manualPages(t) {
 		if slices.Contains(sourceGuides, name) {
@@ -118,7 +113,7 @@ func TestDocsForUsersDoNotLinkToInternalPackages(t *testing.T) {
 		for _, l := range linksIn(name, text) {
 			isInternal := slices.Contains(strings.Split(l.target, "/"), "internal")
 			// The code of an example is written for users, wherever it is.
-			isAllowed := isUnder(l.target, "native/examples") || toleratedInternalLinks[name] == l.target
+			isAllowed := isUnder(l.target, "native/examples")
 			if isInternal && !isAllowed {
 				t.Errorf("%s links to %s: state the fact on the page, or leave it out", name, l.written)
 			}
