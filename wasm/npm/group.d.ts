@@ -178,7 +178,7 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
    */
   import(backup: string, options?: { replace?: boolean }): Promise<void>;
   /**
-   * Copies the keys and the alarm of the plain object with the group's name or ID into a group that
+   * Copies the keys, tables and alarm of the plain object with the group's name or ID into a group that
    * has executed no call. Use it after you have wrapped a deployed class in `replicate`. The plain object
    * keeps its data. The call does nothing if that object is empty, or if the group has imported the same
    * data before.
@@ -190,6 +190,12 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
    * object has now.
    */
   erasePlainObject(options?: { force?: boolean }): Promise<void>;
+  /**
+   * Stops the group, replaces that plain object's keys, tables and alarm with the group's, and destroys
+   * the group. Call it before you unwrap a class. If it is interrupted, call it again. It changes no
+   * plain object if the group has no state.
+   */
+  moveOut(): Promise<void>;
   /** Deletes the storage of all the group's objects. A later call creates an empty group. */
   destroy(): Promise<void>;
   /**

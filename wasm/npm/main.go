@@ -183,7 +183,7 @@ func copyStaticFiles(root, stage string) error {
 // writeLicenseNotice writes the NOTICE file, with the licenses of the libraries in synod.wasm. It
 // copies them from the synod command's list of licenses.
 func writeLicenseNotice(root, stage string) error {
-	all, err := os.ReadFile(filepath.Join(root, "native/synod/licenses.txt"))
+	all, err := os.ReadFile(filepath.Join(root, "native/synod/internal/app/licenses.txt"))
 	if err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func writeLicenseNotice(root, stage string) error {
 	for _, name := range []string{"Go", "github.com/tidwall/btree"} {
 		_, rest, found := strings.Cut("\n"+string(all), "\n"+name+"\n")
 		if !found {
-			return fmt.Errorf("native/synod/licenses.txt has no license for %s", name)
+			return fmt.Errorf("native/synod/internal/app/licenses.txt has no license for %s", name)
 		}
 		_, rest, _ = strings.Cut("\n"+rest, "\n\n") // skip other modules that share this license
 		license, _, _ := strings.Cut(rest, "\n--------")

@@ -219,7 +219,6 @@ func TestClassIsUnwrappedAsTheManualSays(t *testing.T) {
 				hold() { this.ctx.storage.kv.put("A1", "alice"); this.ctx.storage.setAlarm(4e12); }
 				release() { this.ctx.storage.kv.delete("A1"); }
 				alarm() {}
-				start() {}
 				`+block("async dump()")+`
 			}
 			`+exported+`
@@ -227,12 +226,7 @@ func TestClassIsUnwrappedAsTheManualSays(t *testing.T) {
 			const options = { timeoutMs: 30_000 };
 			const routes = {
 				hold: (env, name) => stub(env.SEATS, name, options).hold(),
-				async moveOut(env) { `+block("const seats = stub(")+` },
-				overwrite: (env, name) => env.SEATS.getByName(name + "/0").replacePlainData([], 4e12),
-				findsUniqueId({ SEATS }) {
-					const id = SEATS.newUniqueId();
-					return SEATS.get(stub(SEATS, String(id)).id).id.equals(id);
-				},
+				async moveOut(env) { `+block(`await group(env.SEATS, "opera", options).moveOut()`)+` },
 				plain: (env, name) => env.SEATS.getByName(name).dump(),
 				release: (env, name) => env.SEATS.getByName(name).release(),
 				keys: async (env, name) => (await stub(env.SEATS, name, options).dump()).entries,
@@ -248,17 +242,15 @@ func TestClassIsUnwrappedAsTheManualSays(t *testing.T) {
 		return filepath.Join(dir, name)
 	}
 
-	wrapped := program("wrapped.js", block("export class Seats extends replicate("))
+	wrapped := program("wrapped.js", "export class Seats extends replicate(PlainSeats) {}")
 	d := newDurableHost(t, wrapped, "SEATS")
 	require.Empty(t, mustCall[string](d, "/hold/opera"))
-	require.Contains(t, mustCall[string](d, "/overwrite/opera"), "holds a replica")
 	require.Empty(t, mustCall[string](d, "/moveOut"))
-	require.Empty(t, mustCall[string](d, "/overwrite/opera"))
-	require.Equal(t, "true", mustCall[string](d, "/findsUniqueId"))
+	require.Contains(t, mustCall[string](d, "/hold/opera"), "has moved out")
 	d.kill()
 	d.deploy(program("plain.js", "export class Seats extends PlainSeats {}"))
 
-	require.JSONEq(t, `{"entries": [["A1", "alice"]], "alarm": 4000000000001}`,
+	require.JSONEq(t, `{"entries": [["A1", "alice"]], "alarm": 4000000000000}`,
 		mustCall[string](d, "/plain/opera"))
 
 	t.Log("The class is wrapped again, and then rolled back without the steps.")

@@ -148,17 +148,16 @@ func TestSQLWorksAsTheManualSays(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)
 	blocks := todaysManual.blocks(t, "js", "SQL.md")
-	require.Len(t, blocks, 5)
-	ledger, exported, moveOut, extract, test := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	require.Len(t, blocks, 3)
+	ledger, extract, test := blocks[0], blocks[1], blocks[2]
 
 	write(t, dir, "ledger.js", ledger)
 	write(t, dir, "test.js", test)
 	output := run(t, dir, "node", "--import", packageName+"/testing/workers", "test.js")
 	require.Regexp(t, `commands: [1-9]`, output)
 
-	write(t, dir, "worker.js", `import { group, listen, replicate, stub } from "`+packageName+`/replicated";
-		import { PlainLedger } from "./ledger.js";
-		`+exported+`
+	write(t, dir, "worker.js", `import { group, listen, stub } from "`+packageName+`/replicated";
+		import { Ledger, PlainLedger } from "./ledger.js";
 		export class Locks extends Ledger {
 			payPlain() { return new PlainLedger(this.ctx, {}).pay("alice", "bob", 30); }
 		}
@@ -175,7 +174,10 @@ func TestSQLWorksAsTheManualSays(t *testing.T) {
 				return (await Promise.all([notice(), pay(env)]))[1];
 			},
 			backup: (env) => group(env.LEDGER, "main", options).export(),
-			async moveOut(env) { `+moveOut+`; return env.LEDGER.getByName("main").payPlain(); },
+			async moveOut(env) {
+				await group(env.LEDGER, "main", options).moveOut();
+				return env.LEDGER.getByName("main").payPlain();
+			},
 		};
 		export default { async fetch({ url }, env) {
 			return Response.json(await routes[new URL(url).pathname.slice(1)](env));

@@ -11,9 +11,3 @@ export interface Sqlite {
  * `ctx.storage.sql`. The database and the keys of a group may have 10 MiB together.
  */
 export const sqlite: Sqlite;
-
-/**
- * Replaces the tables of a plain object with those in a backup from a group's `export()`, or else
- * fails and changes nothing. `storage` is that object's `ctx.storage`. Its keys stay as they are.
- */
-export function restoreTables(storage: object, backup: string): Promise<void>;

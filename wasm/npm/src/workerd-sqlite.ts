@@ -1,7 +1,7 @@
 // The entry point @synodlab/synod/sqlite for Cloudflare Workers, which must import compiled programs.
 
-import { createExports } from "./sqlite/sqlite";
+import { createSqlite } from "./sqlite/sqlite";
 import callbacks from "./sqlite-callbacks.wasm";
 import program from "./sqlite3.wasm";
 
-export const { sqlite, restoreTables } = createExports({ sqlite: program, callbacks });
+export const sqlite = createSqlite({ sqlite: program, callbacks });

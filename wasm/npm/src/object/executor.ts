@@ -75,9 +75,12 @@ export class Executor implements hooks.Executor {
   get problems(): string[] {
     const { table, pipeline } = this;
     const { status, peers } = this.member;
-    const { problems } = pipeline.program.lateUses;
+    const { lateUses, startFailure } = pipeline.program;
+    const { problems } = lateUses;
     // All replicas would say the same.
     if (status.role !== "leader") return problems;
+    if (startFailure !== undefined)
+      problems.push(`the latest call has failed in the constructor: ${startFailure}`);
     if (table.alarm?.error !== undefined)
       problems.push(`the alarm has failed, and will run again: ${table.alarm.error}`);
     const { build } = pipeline.program;

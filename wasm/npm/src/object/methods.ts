@@ -13,6 +13,7 @@ const OPERATIONS = [
   "import",
   "importPlainObject",
   "erasePlainObject",
+  "moveOut",
   "move",
   "recover",
   "destroy",

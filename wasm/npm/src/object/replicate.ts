@@ -27,6 +27,7 @@ import { Rise } from "./rise";
 import type { Program } from "./runner";
 import { SQLITE, type Sqlite } from "./sql";
 import { Succession } from "./succession";
+import type { Returned } from "./survey";
 import { Table } from "./table";
 
 class Machine implements Effects {
@@ -41,7 +42,7 @@ class Machine implements Effects {
     private ctx: HibernatingState,
     private env: object,
   ) {
-    this.plain = new PlainPast(ctx, user.sqlite);
+    this.plain = new PlainPast(ctx, env, user.sqlite);
     this.listeners = new Listeners(ctx);
   }
 
@@ -122,8 +123,8 @@ export const replicate = ((Class: Class, options: { sqlite?: Sqlite } = {}) => {
       return this[EFFECTS].plain.answer(op === "backup" ? op : "contents", BY_NAME);
     }
 
-    synodPlainObject(op: PlainOp, asker: string): Promise<Response> {
-      return this[EFFECTS].plain.answer(op, asker);
+    synodPlainObject(op: PlainOp, asker: string, state?: Returned): Promise<Response> {
+      return this[EFFECTS].plain.answer(op, asker, state);
     }
 
     apply(): never {

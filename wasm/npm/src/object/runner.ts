@@ -44,6 +44,8 @@ export interface Program {
   lateUses: LateUses;
   sqlite: Sqlite | undefined;
   rise: Rise;
+  /** The error that has undone the latest call, if no call can succeed because of the constructor. */
+  startFailure?: string | undefined;
 }
 
 function checkLimit(what: string, bytes: number, limit: number, advice = ""): void {
@@ -81,6 +83,7 @@ export class Runner {
   private database: SqlDatabase | undefined;
   /** The size of the state after the constructor, if the running call has run that. */
   private constructedBytes = 0;
+  private isConstructing = false;
 
   /** `onLateUse` should call `runLate` at once, unless this runner is outdated or busy. */
   constructor(
@@ -205,8 +208,13 @@ export class Runner {
 
       const obstacle = changes.pages && !hadPages && this.program.rise.obstacle;
       if (obstacle) throw new Postponed(obstacle);
+      this.program.startFailure = undefined;
       return { changes, outcome, thrown };
     } catch (error) {
+      const isOversized = this.constructedBytes > Math.max(MAX_STATE_BYTES, stateBytes);
+      if (this.isConstructing || isOversized)
+        this.program.startFailure = messageOf(failure(error)).slice(0, MAX_ERROR_CHARACTERS);
+
       // The method may still be running, and must not send anything for a call that was undone.
       void this.guards.keepUntil(invocation.awaitRemainingWork());
       rollBack();
@@ -221,6 +229,7 @@ export class Runner {
     } finally {
       this.running = undefined;
       this.constructedBytes = 0;
+      this.isConstructing = false;
       draft.endCall();
     }
   }
@@ -234,11 +243,13 @@ export class Runner {
   private async attempt(invocation: Invocation, work: () => unknown) {
     this.guards.install();
     if (!this.instance) {
+      this.isConstructing = true;
       this.instance = this.construct();
       await invocation.nextTurn(); // after the constructor's blockConcurrencyWhile
       if (invocation.hasEnded) throw new Error("the call has failed already");
       this.database?.sync(invocation);
       this.constructedBytes = this.draft.stateBytes;
+      this.isConstructing = false;
     }
     try {
       return { outcome: EXACT + encodeValue(await work(), "result") };

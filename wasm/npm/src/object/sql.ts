@@ -42,12 +42,24 @@ export interface SqlDatabase {
   reset(why?: string): void;
 }
 
+export interface PlainStorage {
+  sql: Sql;
+  sync(): Promise<void>;
+  transactionSync(work: () => void): void;
+}
+
 export interface Sqlite {
   /** The size of the memory that all databases in the isolate share. */
   readonly heapBytes: number;
   createDatabase(pages: DraftPages): SqlDatabase;
   /** Returns a copy of a plain object's tables. */
   copyTables(source: Sql): Pages;
+  /** Replaces a plain object's tables, and runs `finish` in the same transaction. */
+  replaceTables(
+    target: PlainStorage,
+    pages: string[] | undefined,
+    finish: () => void,
+  ): Promise<void>;
   /** Returns the findings of `PRAGMA integrity_check`. */
   findDamage(pages: Pages): string[];
 }

@@ -12,13 +12,16 @@ import { ATTEMPT_MS, withTimeout } from "../group/common/address";
 import { GroupError, Retry } from "../group/common/errors";
 import {
   type Contents,
+  changedError,
   isEmpty,
   PlainObject,
-  type PlainOp,
+  type Step,
   StillUnwrapped,
 } from "../group/common/plain";
 import type * as hooks from "../group/machine/effects";
 import type { Home, Member } from "../group/replica/member";
+import type { Saved } from "./format";
+import type { Returned } from "./survey";
 
 const IMPORT = "call importPlainObject() on the group";
 const IGNORE = "call import(toBackup([])) on the group";
@@ -46,7 +49,17 @@ async function start({ address }: Home): Promise<Findings> {
   return { isRecorded, hasChanged: false };
 }
 
+/** The code is not "setup", so that a Worker which imports on demand does not undo the move. */
+function refuseIfMovedOut(name: string, { isMovedOut }: Contents): void {
+  if (!isMovedOut) return;
+  throw new GroupError(
+    "refused",
+    `the group ${name} has moved out; deploy the unwrapped class, or ${IMPORT} to move it in again`,
+  );
+}
+
 function requireEmpty(name: string, contents: Contents): void {
+  refuseIfMovedOut(name, contents);
   if (isEmpty(contents)) return;
   const steps = contents.hasTables
     ? `${IMPORT} to move its SQL tables and keys in, or ${IGNORE} to start without them`
@@ -55,18 +68,6 @@ function requireEmpty(name: string, contents: Contents): void {
     "setup",
     `the plain object ${name} has data that its group lacks; ${steps}; ` +
       "if you have moved that data out, deploy the unwrapped class instead",
-  );
-}
-
-function changedError(name: string): GroupError {
-  return new GroupError(
-    "setup",
-    `the plain object ${name} has changed since its group took its place, ` +
-      "as when the unwrapped class writes or calls deleteAll(); " +
-      "to discard the group's state and continue with the plain object's, " +
-      "call destroy() and then importPlainObject() on the group; " +
-      "to discard the plain object's data instead, call erasePlainObject({ force: true }); " +
-      "if you have just moved the data out, only call destroy()",
   );
 }
 
@@ -79,7 +80,7 @@ function notImportedError(name: string): GroupError {
   );
 }
 
-async function tell({ address }: Home, op: Exclude<PlainOp, "backup">): Promise<Findings> {
+async function tell({ address }: Home, op: Step): Promise<Findings> {
   const objects = PlainObject.allOf(address);
   const answers = await Promise.all(objects.map((object) => object.describe(op)));
   return {
@@ -128,7 +129,9 @@ export class Succession implements hooks.Succession {
     if (Date.now() < this.ownerCheckedUntil) return;
     for (const object of PlainObject.allOf(address)) {
       const contents = await ifAnswered(object.describe("contents"));
-      if (contents) object.checkOwner(contents);
+      if (!contents) continue;
+      object.checkOwner(contents);
+      refuseIfMovedOut(address.name, contents);
     }
     this.ownerCheckedUntil = Date.now() + ATTEMPT_MS;
   }
@@ -163,6 +166,23 @@ export class Succession implements hooks.Succession {
       if (this.hasChanged) throw changedError(address.name);
     }
     this.note(await tell(home, "erase"), member, home);
+  }
+
+  async prepareMoveOut(member: Member, home: Home): Promise<void> {
+    if (!member.state.machine.ledger.used) return;
+    await this.compare(member, home);
+    if (this.hasChanged) throw changedError(home.address.name);
+  }
+
+  async moveOut({ address }: Home, cluster: string, saved: unknown): Promise<void> {
+    const objects = PlainObject.allOf(address);
+    const answers = await Promise.all(objects.map((object) => object.describe("contents")));
+    // A name that is an ID has two objects, and the data goes back to the one that it came from.
+    const source = objects.find((_, i) => answers[i]!.wasSource);
+
+    const { keys, values, pages, alarm } = saved as Saved;
+    const state: Returned = { cluster, keys, values, pages, alarm };
+    await (source ?? objects[0]!).ask("receive", state);
   }
 
   release(home: Home): Promise<unknown> {

@@ -57,6 +57,7 @@ function moduleOf({ sql }: SchemaObject): string | undefined {
 
 export class Copy {
   private schema: SchemaObject[];
+  private maxParameters = Number.POSITIVE_INFINITY;
 
   constructor(
     private source: Exec,
@@ -75,6 +76,7 @@ export class Copy {
 
   /** Replaces a plain object's tables. Only a virtual table itself may write its data there. */
   intoPlainObject(): void {
+    this.maxParameters = MAX_PARAMETERS;
     const old = readSchema(this.target, this.isForeign).filter((table) => !isInternal(table));
     // A virtual table drops the tables that hold its data, so it goes first.
     for (const { type, name } of [...old.filter(({ isVirtual }) => isVirtual), ...old])
@@ -168,7 +170,8 @@ export class Copy {
     for (const row of select(stored)) {
       const id: Value[] = ids ? ids.next().value : [];
       // The widest table leaves no parameter for its row ID, which is a string of digits.
-      if (all.length > MAX_PARAMETERS) this.run(insertOf([...values.slice(0, -1), `${id}`]), row);
+      if (all.length > this.maxParameters)
+        this.run(insertOf([...values.slice(0, -1), `${id}`]), row);
       else this.run(insert, [...row, ...id]);
     }
     // An unfinished cursor would lock the table.

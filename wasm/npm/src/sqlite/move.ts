@@ -1,21 +1,15 @@
 // Moves a class's tables from its plain object into a group, and back.
 
-import { readBackup } from "../group/common/backup";
 import type { Sql } from "../group/common/runtime";
-import { MAX_STATE_BYTES, type Saved } from "../object/format";
+import { MAX_STATE_BYTES } from "../object/format";
 import { Pages } from "../object/pages";
+import type { PlainStorage } from "../object/sql";
 import { isForeign } from "../object/tables";
 import { Connection, type Value } from "./connection";
 import { Copy, type Exec } from "./copy";
 import { toBinding } from "./cursor";
 import { FullText } from "./fulltext";
 import type { Host } from "./host";
-
-export interface PlainStorage {
-  sql: Sql;
-  sync(): Promise<void>;
-  transactionSync(work: () => void): void;
-}
 
 function execIn(sql: Sql): Exec {
   return (query, values = []) =>
@@ -68,9 +62,12 @@ export function copyTables(host: Host, source: Sql): Pages {
   return pages;
 }
 
-export async function restoreTables(host: Host, storage: PlainStorage, backup: string) {
-  const { effects, state } = readBackup(backup);
-  if (!effects) throw new TypeError("the backup is not that of a class from replicate()");
+export async function replaceTables(
+  host: Host,
+  storage: PlainStorage,
+  pages: Pages,
+  finish: () => void,
+): Promise<void> {
   const setChecks = (areOn: boolean) =>
     storage.sql.exec(
       `PRAGMA foreign_keys = ${areOn}; PRAGMA ignore_check_constraints = ${!areOn}`,
@@ -80,10 +77,11 @@ export async function restoreTables(host: Host, storage: PlainStorage, backup: s
   await storage.sync();
   setChecks(false);
   try {
-    withPages(host, new Pages((state as Saved).pages), (source) =>
-      storage.transactionSync(() =>
-        new Copy(source, execIn(storage.sql), isForeign).intoPlainObject(),
-      ),
+    withPages(host, pages, (source) =>
+      storage.transactionSync(() => {
+        new Copy(source, execIn(storage.sql), isForeign).intoPlainObject();
+        finish();
+      }),
     );
   } finally {
     await storage.sync();

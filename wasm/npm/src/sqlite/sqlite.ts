@@ -1,12 +1,12 @@
-// The exports of @synodlab/synod/sqlite. SQLite starts only when it is first used.
+// The export of @synodlab/synod/sqlite. SQLite starts only when it is first used.
 
 import { reason } from "../error";
-import type { Pages } from "../object/pages";
+import { Pages } from "../object/pages";
 import type { Sqlite } from "../object/sql";
 import { Database } from "./database";
 import type { Programs } from "./engine";
 import { Host } from "./host";
-import { copyTables, type PlainStorage, restoreTables, withPages } from "./move";
+import { copyTables, replaceTables, withPages } from "./move";
 
 function findDamage(host: Host, pages: Pages): string[] {
   try {
@@ -17,19 +17,16 @@ function findDamage(host: Host, pages: Pages): string[] {
   }
 }
 
-export function createExports(programs: Programs) {
+export function createSqlite(programs: Programs): Sqlite {
   const host = new Host(programs);
-  const sqlite: Sqlite = {
+  return {
     get heapBytes() {
       return host.heapBytes;
     },
     createDatabase: (pages) => new Database(host, pages),
     copyTables: (source) => copyTables(host, source),
+    replaceTables: (target, pages, finish) =>
+      replaceTables(host, target, new Pages(pages), finish),
     findDamage: (pages) => findDamage(host, pages),
-  };
-  return {
-    sqlite,
-    restoreTables: (storage: PlainStorage, backup: string) =>
-      restoreTables(host, storage, backup),
   };
 }

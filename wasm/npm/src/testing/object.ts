@@ -47,7 +47,7 @@ export class SimulatedObject implements Host {
   code: Code;
   /** The durable part of the storage. */
   database = new Database();
-  /** The keys that a plain class has stored before it was wrapped. The driver never adds one. */
+  /** The keys that a plain class has stored before it was wrapped. */
   readonly keys = new Map<string, unknown>();
   /** The durable alarm's time, in milliseconds since 1970. */
   alarm: number | undefined;
@@ -228,8 +228,12 @@ export class Instance extends Actor {
         sql: { exec: (query: string, ...values: unknown[]) => this.#exec(query, values) },
         kv: {
           list: () => object.keys.entries(),
-          delete: (key: string) => object.keys.delete(key),
+          put: (key: string, value: unknown) => this.#write(() => object.keys.set(key, value)),
+          delete: (key: string) => this.#write(() => object.keys.delete(key)),
         },
+        // Only a move out uses these, and its writes cannot fail here.
+        sync: async () => undefined,
+        transactionSync: (work: () => void) => work(),
         getAlarm: async () => object.alarm ?? null,
         setAlarm: async (time: number) => this.#write(() => object.setAlarm(time)),
         deleteAlarm: async () => this.#write(() => object.setAlarm(undefined)),

@@ -2,6 +2,7 @@
 // strike and code is deployed. Then the faults end, and the group must recover completely.
 
 import type * as api from "@synodlab/synod/testing";
+import { RESTART_AFTER_DESTROY } from "../group/common/errors";
 import { REFUSAL } from "../group/replica/audit";
 import { Callers } from "./callers";
 import { FAULTS, type Faults } from "./faults";
@@ -167,7 +168,7 @@ export class Trial {
     ]);
     platform.network.heal();
     history.note("all faults end");
-    const abort = platform.aborts.find((reason) => reason !== "the group was destroyed");
+    const abort = platform.aborts.find((reason) => reason !== RESTART_AFTER_DESTROY);
     if (abort) history.fail(`an object aborted itself: ${abort}`);
     if (history.failure) throw new Error(history.failure);
     // After a rollback, the group may rightly refuse to work until the next deploy.

@@ -1,5 +1,5 @@
-// Wraps a generated class while it is deployed, and then imports its object or rolls back. A twin
-// that stays plain gets the same calls, and must end up with the same keys and the same alarm.
+// Wraps a generated class while it is deployed, and then rolls back, or imports its object and later
+// moves it out. A twin that stays plain gets the same calls, and must have the same keys and alarm.
 
 import { group, stub } from "@synodlab/synod";
 import {
@@ -98,5 +98,17 @@ export async function compareMove(objects: Namespace, program: Program, report: 
     ? await moved.alarmTime!()
     : (JSON.parse(await group(objects, name, options).export()).state.alarm?.at ?? null);
   checkEqual("the alarm after the move", await twin().alarmTime!(), movedAlarm);
-  await callBoth(twin(), moved, calls.slice(after, after + 3), rings);
+  rings = await callBoth(twin(), moved, calls.slice(after, after + 3), rings);
+  if (rollsBack) return;
+
+  await group(objects, name, options).moveOut();
+  await deploy(Plain);
+  await twin().restart!().catch(() => undefined);
+  checkEqual("the keys after the move out", await twin().entries!(), await plain().entries!());
+  checkEqual(
+    "the alarm after the move out",
+    await twin().alarmTime!(),
+    await plain().alarmTime!(),
+  );
+  await callBoth(twin(), plain(), calls.slice(after + 3, after + 6), rings);
 }

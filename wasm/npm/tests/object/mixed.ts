@@ -62,6 +62,26 @@ scenario("an alarm that either package has kept is imported by the other", OLD, 
   }
 });
 
+scenario("an old group moves out once the deploy has finished", OLD, async (rig, p) => {
+  await client(p).add();
+  p.deploy(NEW);
+  rig.deploy(OLD, [2]);
+  await assert.rejects(rig.group.moveOut(), /replica 2 runs package 0.14/);
+  p.deploy(NEW);
+  await rig.group.moveOut();
+  assert.deepEqual([...p.object("g").keys], [["total", 1]]);
+});
+
+scenario("an old group cannot overwrite what another has moved out", OLD, async (rig, p) => {
+  const id = String(p.namespace.idFromName("g"));
+  await client(p).add();
+  await current.stub<Store>(p.namespace, id).total();
+  p.deploy(NEW);
+  await rig.group.moveOut();
+  await assert.rejects(current.group(p.namespace, id).moveOut(), /has changed since/);
+  assert.deepEqual([...p.object("g").keys], [["total", 1]]);
+});
+
 scenario("the old package restores a backup of an imported group", NEW, async (rig, p) => {
   p.object("g").keys.set("total", 7);
   await rig.group.importPlainObject();

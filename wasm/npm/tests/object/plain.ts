@@ -94,8 +94,8 @@ for (const isImported of [true, false]) {
 }
 
 scenario("erasing a plain object spares the replica in it", STORE, async (rig, p) => {
-  rig.object(1).keys.set("total", 7);
   await client(p).add();
+  rig.object(1).keys.set("total", 7);
   const disk = rig.fact(1, "disk");
   await group(p.namespace, "g/1").importPlainObject();
   await group(p.namespace, "g/1").erasePlainObject();
@@ -256,12 +256,49 @@ scenario("a group with a state does not need its plain object", STORE, async (ri
   await rig.group.destroy();
 });
 
+for (const node of NODES)
+  scenario(`no replica moves into the plain object g/${node}`, STORE, async (rig, p) => {
+    const alarm = Date.now() + HOUR_MS;
+    rig.object(node).setAlarm(alarm);
+    p.object("g").keys.set("total", 7);
+    const occupied = { code: "refused", message: new RegExp(`needs the object g/${node} for`) };
+    await assert.rejects(client(p).wakeIn(1000), occupied);
+    await assert.rejects(rig.group.importPlainObject(), occupied);
+    await rig.group.destroy();
+    await assert.rejects(client(p).add(), occupied);
+    assert.equal(rig.object(node).alarm, alarm);
+
+    // Each of the two remedies works.
+    const id = String(p.namespace.idFromName("g"));
+    await group(p.namespace, id).importPlainObject();
+    assert.equal(await stub<Store>(p.namespace, id).add(), 8);
+    await group(p.namespace, id).destroy();
+    await group(p.namespace, `g/${node}`).importPlainObject();
+    await group(p.namespace, `g/${node}`).erasePlainObject();
+    await rig.group.importPlainObject();
+    assert.equal(await client(p).add(), 8);
+  });
+
+scenario(
+  "the writes of a stray alarm do not block a group's next start",
+  STORE,
+  async (rig, p) => {
+    await client(p).wakeIn(HOUR_MS);
+    rig.object(0).keys.set("rings", 1);
+    await rig.group.destroy();
+    assert.equal(await client(p).add(), 1);
+  },
+);
+
 for (const setsAlarm of [false, true]) {
   const which = setsAlarm ? "a replica with an alarm" : "a replica";
   scenario(`${which} spares a plain object of the same name`, STORE, async (rig, p) => {
     const shared = rig.object(1);
+    await client(p).total();
+    p.deploy(Unwrapped);
     shared.keys.set("total", 7);
     shared.setAlarm(Date.now() + 60_000);
+    p.deploy(STORE);
     await (setsAlarm ? client(p).wakeIn(1000) : client(p).add());
     await p.sleep(2 * 60_000);
     assert.equal(await client(p).total(), 1);

@@ -153,6 +153,19 @@ scenario("a change of a row counts too", STORE, async (rig, p) => {
   await assert.rejects(client(p).add(), CHANGED);
 });
 
+scenario("a change is noticed after many rows with a long text form", STORE, async (rig, p) => {
+  const { database } = p.object("g");
+  const table = "t".repeat(1000);
+  const insert = (id: number) => database.exec(`INSERT INTO ${table} VALUES (?)`, id);
+  database.exec(`CREATE TABLE IF NOT EXISTS ${table} (id INTEGER)`);
+  for (let id = 0; id < 11_000; id++) insert(id);
+  await rig.group.import(toBackup([]));
+  p.deploy(Expiring);
+  insert(11_000);
+  p.deploy(STORE);
+  await assert.rejects(client(p).add(), CHANGED);
+});
+
 scenario("a group waits while its plain object runs unwrapped", STORE, async (_, p) => {
   await client(p).add();
   p.deploy(STORE);
@@ -241,8 +254,10 @@ for (const isRenewed of [true, false]) {
   const change = isRenewed ? "renewed" : "deleted";
   scenario(`a replica's object imports an alarm that was ${change}`, STORE, async (rig, p) => {
     const shared = rig.object(1);
+    await client(p).add();
     shared.keys.set("total", 7);
     shared.setAlarm(Date.now() + MINUTE);
+    await p.sleep(QUIET_MS);
     await client(p).add();
     p.deploy(Expiring);
     shared.setAlarm(isRenewed ? Date.now() + 60 * MINUTE : undefined);

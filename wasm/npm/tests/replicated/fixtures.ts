@@ -100,6 +100,7 @@ export class Rig {
   through(fetch: Fetch): GroupClient {
     const { namespace } = this.platform;
     const get = (id: ObjectId, options: object) => ({
+      synodPlainObject: namespace.get(id, options).synodPlainObject,
       fetch(url: string, init: RequestInit) {
         const send = () => namespace.get(id, options).fetch(url, { ...init, signal: null });
         return fetch(send, new URL(url).searchParams);

@@ -1,7 +1,7 @@
 // Runs the same SQL in a plain object and in a group, in workerd, and compares every result.
 
-import { group, replicate, stub } from "@synodlab/synod";
-import { restoreTables, sqlite } from "@synodlab/synod/sqlite";
+import { group, replicate, stub, toBackup } from "@synodlab/synod";
+import { sqlite } from "@synodlab/synod/sqlite";
 import { encode } from "../../src/group/common/codec";
 import { Random } from "../../src/testing/random";
 import { CONTENTLESS_QUERIES, EDGES, UNUSUAL_QUERIES, UNUSUAL_TABLES } from "./edges";
@@ -21,21 +21,15 @@ export interface Report {
 }
 
 interface Objects {
-  getByName(name: string): Pick<Locks, "runPlain" | "restorePlain">;
+  getByName(name: string): Pick<Locks, "runPlain">;
 }
 
 export class Locks extends replicate(Subject, { sqlite }) {
   #plain: Subject;
-  #storage: object;
 
   constructor(ctx: { storage: object }, env: object) {
     super(ctx, env);
     this.#plain = new Subject(ctx);
-    this.#storage = ctx.storage;
-  }
-
-  restorePlain(backup: string): Promise<void> {
-    return restoreTables(this.#storage, backup);
   }
 
   runPlain(steps: Step[]): Promise<unknown[]> {
@@ -129,13 +123,22 @@ async function compareImport(objects: Objects, seed: string): Promise<Report> {
   return comparison.report;
 }
 
-/** Moves the tables of a seed's first group over those of its plain object, which has moved on. */
+/** Copies a group under another name, so that it can be compared with its plain object afterward. */
+async function copyGroup(objects: Objects, name: string, copy: string): Promise<void> {
+  const backup = await patiently(() => group(objects, name, OPTIONS).export());
+  await patiently(() => group(objects, copy, OPTIONS).import(backup, { replace: true }));
+}
+
+/** Moves a seed's first group out, over the tables of its plain object, which has moved on. */
 async function compareExport(objects: Objects, seed: string): Promise<Report> {
-  const backup = await patiently(() => group(objects, `group ${seed}`, OPTIONS).export());
-  await objects.getByName(`plain ${seed}`).restorePlain(backup);
-  const comparison = new Comparison(objects, `plain ${seed}`, `group ${seed}`);
-  const dump = new Generator(new Random(0)).dump();
-  await comparison.compare(dump.filter(([kind]) => kind === "exec"));
+  const name = `plain ${seed}`;
+  await group(objects, name, OPTIONS).destroy();
+  await patiently(() => group(objects, name, OPTIONS).import(toBackup([])));
+  await copyGroup(objects, `group ${seed}`, name);
+  await patiently(() => group(objects, name, OPTIONS).moveOut());
+
+  const comparison = new Comparison(objects, name, `group ${seed}`);
+  await comparison.compare(new Generator(new Random(0)).dump());
   return comparison.report;
 }
 
@@ -151,20 +154,20 @@ async function compareMoves(objects: Objects): Promise<Report> {
   await into.compare([...UNUSUAL_QUERIES, ...CONTENTLESS_QUERIES]);
   if (into.report.difference) return into.report;
 
-  await stub<Subject>(objects, "source", OPTIONS).run([
-    ["exec", "raw", "DROP TABLE contentless"],
-  ]);
-  await objects.getByName("target").restorePlain(await client.export());
+  const source = stub<Subject>(objects, "source", OPTIONS);
+  await source.run([["exec", "raw", "DROP TABLE contentless"]]);
+  await copyGroup(objects, "source", "target");
+  await group(objects, "target", OPTIONS).moveOut();
   const out = new Comparison(objects, "target", "source");
   await out.compare(UNUSUAL_QUERIES);
 
   // A rebuilt index would show this row, which the class has left out.
   const hide = "DROP TRIGGER indexed; INSERT INTO docs (body) VALUES ('a private fox')";
-  await stub<Subject>(objects, "source", OPTIONS).run([["exec", "raw", hide]]);
-  const restoring = objects.getByName("target").restorePlain(await client.export());
-  const refusal = await restoring.then(String, String);
+  await source.run([["exec", "raw", hide]]);
+  const refusal = await client.moveOut().then(String, String);
   if (!refusal.includes("external does not match its content"))
     throw new Error(`an index was rebuilt with other rows: ${refusal}`);
+  // The plain object is unchanged, or the group would refuse this call.
   await out.compare([["exec", "raw", "SELECT rowid FROM external('fox')"]]);
   return out.report;
 }

@@ -60,7 +60,9 @@ scenario("a migration that cannot fit says so, and a rollback serves", TABLES, a
   for (const sql of ["CREATE INDEX i ON t (a)", fill(16 * MIB)]) {
     rig.deploy(migrating(sql));
     await assert.rejects(db(p).total(), /^RangeError: .*10485760.*roll the deploy back/);
+    assert.match(await rig.problems(), /has failed in the constructor: .*10485760/);
     rig.deploy(TABLES);
+    assert.equal(await rig.problems(), "");
     assert.deepEqual([await db(p).value(COUNT), await db(p).keys()], [count, []]);
   }
 });

@@ -156,9 +156,18 @@ export class Caller {
   }
 
   exportPlainObject(): Promise<string | undefined> {
-    const { name, timeoutMs, address } = this;
-    const plan = { group: name, route: new Route(), nodes: [0], timeoutMs, attemptMs: timeoutMs };
-    return call(plan, () => exportPlainObject(PlainObject.allOf(address)));
+    return this.callPlainObjects(exportPlainObject);
+  }
+
+  /** Throws if the group's name is another address of an existing group. */
+  checkOwner(): Promise<void> {
+    return this.callPlainObjects(async (objects) => {
+      for (const object of objects) object.checkOwner(await object.describe("contents"));
+    });
+  }
+
+  async prepareMoveOut(): Promise<void> {
+    await this.callAny((node, signal) => this.ask(node, signal, "prepareMoveOut", ""));
   }
 
   async erasePlainObject(isForced: boolean): Promise<void> {
@@ -209,6 +218,12 @@ export class Caller {
   callAny(attempt: Attempt<string>, attemptMs = ATTEMPT_MS): Promise<string> {
     const { name, route, timeoutMs } = this;
     return call({ group: name, route, nodes: route.order(), timeoutMs, attemptMs }, attempt);
+  }
+
+  private callPlainObjects<T>(attempt: (objects: PlainObject[]) => Promise<T>): Promise<T> {
+    const { name, timeoutMs, address } = this;
+    const plan = { group: name, route: new Route(), nodes: [0], timeoutMs, attemptMs: timeoutMs };
+    return call(plan, () => attempt(PlainObject.allOf(address)));
   }
 
   private async ask(

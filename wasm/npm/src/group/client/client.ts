@@ -20,6 +20,7 @@ import type { Namespace } from "../common/runtime";
 import { ALREADY_IMPORTED, ALREADY_USED } from "../machine/machine";
 import { Caller } from "./caller";
 import { status } from "./inspect";
+import { moveOut } from "./moveout";
 import { destroy, importBackup, move } from "./operations";
 import { exportFrom, recover, replaceWithBackup } from "./recovery";
 import { routeTo } from "./route";
@@ -137,6 +138,10 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
     async erasePlainObject(options = {}) {
       checkOptions(options, { force: BOOLEAN });
       await caller().erasePlainObject(options.force ?? false);
+    },
+    async moveOut() {
+      await moveOut(caller().withNewRoute());
+      caller().route.places.paths = UNMOVED;
     },
     async destroy() {
       await destroy(caller().withNewRoute());

@@ -9,7 +9,7 @@ import { NODES, objectsOf } from "../common/places";
 import type { Caller } from "./caller";
 import { locate, reports } from "./inspect";
 
-const NO_VOTES = Number.MAX_SAFE_INTEGER;
+export const NO_VOTES = Number.MAX_SAFE_INTEGER;
 /** How often a survivor is asked whether it has reached its peers' snapshots, and the pause. */
 const [MAX_POLLS, POLL_MS] = [10, 150];
 
@@ -61,7 +61,7 @@ async function findOwn(caller: Caller, node: number, former: Former) {
  * knows to be chosen. It throws unless they answer, and hold nothing else that the base lacks.
  * Its advice repeats the replicas that are already `lost`, which the next call must list again.
  */
-async function collectVotes(
+export async function collectVotes(
   caller: Caller,
   base: Holder,
   others: Holder[],

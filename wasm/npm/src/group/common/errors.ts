@@ -68,6 +68,10 @@ export function isRefusal(error: unknown): boolean {
   return error instanceof GroupError || error instanceof Retry;
 }
 
+/** The runtime logs the reason for a restart as an uncaught error. */
+export const RESTART_AFTER_DESTROY =
+  "synod: this object restarts because its group was destroyed, which is harmless";
+
 /** Explains why an object may run an old class although the new one has been deployed. */
 export const DEFERRED_UPDATE =
   "busy objects keep their old code for five minutes, unless code_update_strategy is immediate";

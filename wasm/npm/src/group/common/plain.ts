@@ -14,10 +14,12 @@ export const BY_NAME = "";
 /** The runtime's errors if a class lacks a method, or does not extend DurableObject. */
 const LACKS_METHOD = /does not implement the method|does not support RPC/;
 
-/** Each of these returns the Contents, except that "backup" returns a backup. */
-export type PlainOp =
+/** "backup" returns a backup, and "receive" replaces the object's data with the group's state. */
+export type PlainOp = Step | "backup" | "receive";
+
+/** Each of these returns the Contents. */
+export type Step =
   | "contents"
-  | "backup"
   /** Records the owner, unless the object has data or another owner. */
   | "start"
   /** Records an owner that has a state already. If that owner is recorded, it acts as "compare". */
@@ -38,19 +40,34 @@ export interface Contents {
   /** An object has both a name and an ID, but only one of them can lead to its group. */
   owner?: string | undefined;
   hasChanged?: boolean;
+  /** The class has had data in this object. */
+  wasSource?: boolean;
+  /** A group has moved out into this object, and the Worker has not been deployed since. */
+  isMovedOut?: boolean;
 }
 
 /** The plain object runs the unwrapped class, so its data may be changing. */
 export class StillUnwrapped extends Retry {}
 
 interface PlainStub {
-  synodPlainObject(op: PlainOp, owner: string): Promise<Response>;
+  synodPlainObject(op: PlainOp, owner: string, state: unknown): Promise<Response>;
   proposeAt: PromiseLike<Partial<Disposable>>;
   fetch(url: string): Promise<Response>;
 }
 
 export function isEmpty({ hasKeys, hasTables, alarm }: Contents): boolean {
   return !hasKeys && !hasTables && alarm === null;
+}
+
+export function changedError(name: string): GroupError {
+  return new GroupError(
+    "setup",
+    `the plain object ${name} has changed since its group took its place, ` +
+      "as when the unwrapped class writes or calls deleteAll(); " +
+      "to discard the group's state and continue with the plain object's, " +
+      "call destroy() and then importPlainObject() on the group; " +
+      "to discard the plain object's data instead, call erasePlainObject({ force: true })",
+  );
 }
 
 /** The runtime accepts only the IDs that it has made, so no ordinary name passes for one. */
@@ -84,7 +101,7 @@ export class PlainObject {
     return id ? [new PlainObject(namespace, id, name, name), named] : [named];
   }
 
-  async describe(op: Exclude<PlainOp, "backup">): Promise<Contents> {
+  async describe(op: Step): Promise<Contents> {
     return JSON.parse(await this.ask(op));
   }
 
@@ -99,11 +116,11 @@ export class PlainObject {
     );
   }
 
-  async ask(op: PlainOp): Promise<string> {
+  async ask(op: PlainOp, state?: unknown): Promise<string> {
     let response: Response | undefined;
     let cause: unknown = "it gave another answer";
     try {
-      response = await this.stub().synodPlainObject(op, this.owner);
+      response = await this.stub().synodPlainObject(op, this.owner, state);
     } catch (error) {
       cause = error;
       try {
@@ -123,7 +140,7 @@ export class PlainObject {
 
   /** An object with package 0.14 can describe its data, but records no owner. */
   private async askPreviousPackage(op: PlainOp): Promise<Response | undefined> {
-    if (op === "imported" || op === "erase" || op === "release") return undefined;
+    if (["imported", "erase", "release", "receive"].includes(op)) return undefined;
     const stub = this.stub();
     // Reading a method runs nothing, and fails unless the class is wrapped.
     (await stub.proposeAt)[Symbol.dispose]?.();
@@ -138,7 +155,8 @@ export class PlainObject {
 /** Returns a backup of the plain object that has the group's name or ID, unless it is empty. */
 export async function exportPlainObject(objects: PlainObject[]): Promise<string | undefined> {
   const contents = await Promise.all(objects.map((object) => object.describe("contents")));
-  const filled = objects.filter((_, i) => !isEmpty(contents[i]!));
+  // A group that has moved out without any data needs an import too, before it takes calls again.
+  const filled = objects.filter((_, i) => !isEmpty(contents[i]!) || contents[i]!.isMovedOut);
   if (filled.length < 2) return filled[0]?.ask("backup");
   throw new GroupError(
     "refused",

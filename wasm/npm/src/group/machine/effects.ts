@@ -32,6 +32,8 @@ export interface Effects {
 /** Whatever this very object has stored before its class was wrapped. */
 export interface PlainPast {
   hasData(): Promise<boolean>;
+  /** Whether the class uses this object itself, so that a new replica must not move in. */
+  isInUse(): Promise<boolean>;
   /** Returns the time of the class's alarm, which a replica in this object may have to replace. */
   findAlarm(): Promise<number | null>;
   ring(scheduledTime: number | undefined): void;
@@ -41,13 +43,17 @@ export interface PlainPast {
 export interface Succession {
   /** Throws if a call would hide the plain object's data. */
   admitCall(member: Member, home: Home): Promise<void>;
-  /** Throws if the plain object is known to belong to another group. */
+  /** Throws if the plain object is known to belong to another group, or to have taken this one back. */
   checkOwner(home: Home): Promise<void>;
   /** Throws the error that a call would get, without starting the group. The member must be up to date. */
   examine(member: Member, home: Home): Promise<void>;
   noteImport(member: Member, home: Home): Promise<unknown>;
   /** The member must be up to date. */
   erasePlainObject(member: Member, home: Home, isForced: boolean): Promise<void>;
+  /** Throws if the plain object has changed. The member must be up to date. */
+  prepareMoveOut(member: Member, home: Home): Promise<void>;
+  /** Gives the saved state to the plain object. A repeated call for a cluster does nothing. */
+  moveOut(home: Home, cluster: string, saved: unknown): Promise<void>;
   release(home: Home): Promise<unknown>;
 }
 

@@ -71,14 +71,23 @@ interface Values {
   // Only a plain object has the rest. See ../../object/plain.ts.
 
   /** The group that has taken the object's place, and the alarm and the data at that time. */
-  successor: { owner: string; alarm: number | null; fingerprint: string };
+  successor: { owner: string; alarm: number | null; fingerprint: string; wasSource: boolean };
+  /** The group that has handed its state back, and the Worker version until a new import begins. */
+  movedOut: { cluster: string; build?: string };
+  hasHeldReplica: true;
   /** An alarm of the unwrapped class that has come due, and the time at which it will ring again. */
   keptAlarm: { dueAt: number; setFor: number };
   /** The time of such an alarm that no longer rings. */
   missedAlarm: number;
 }
 
-const PLAIN_FACTS = ["successor", "keptAlarm", "missedAlarm"] as const;
+const PLAIN_FACTS = [
+  "successor",
+  "movedOut",
+  "hasHeldReplica",
+  "keptAlarm",
+  "missedAlarm",
+] as const;
 
 export class Facts {
   constructor(protected sql: Sql) {
@@ -99,6 +108,7 @@ export class Facts {
 
   /** Deletes a replica's facts. The object may also be the plain object of another group. */
   protected deleteFacts(): void {
+    if (this.get("founders")) this.set("hasHeldReplica", true);
     const kept = PLAIN_FACTS.map((name) => [name, this.get(name)] as const);
     this.sql.exec("DELETE FROM synod_facts");
     for (const [name, value] of kept) if (value !== undefined) this.set(name, value);

@@ -2,7 +2,7 @@
 
 import { type Address, ATTEMPT_MS, withTimeout } from "../common/address";
 import { bodyOf, GroupError, Retry } from "../common/errors";
-import { NODES, type Paths, UNMOVED } from "../common/places";
+import { NODES, objectName, type Paths, UNMOVED } from "../common/places";
 import type { SeedSupport } from "./links";
 
 export interface Identity {
@@ -10,6 +10,8 @@ export interface Identity {
   founders?: string[] | undefined;
   paths: Paths;
   seeds?: SeedSupport;
+  /** The object has no replica, but data of the unwrapped class. */
+  isPlain?: boolean | undefined;
 }
 
 interface Found {
@@ -17,6 +19,16 @@ interface Found {
   founders: string[];
   paths: Paths;
   usesSeeds: boolean;
+}
+
+function occupiedError(name: string, node: number): GroupError {
+  const object = objectName(name, node, []);
+  return new GroupError(
+    "refused",
+    `the group ${name} needs the object ${object} for a replica, but that plain object has data; ` +
+      `first call importPlainObject() and erasePlainObject() on the group ${object}, ` +
+      "or always pass this group's ID instead of its name",
+  );
 }
 
 /**
@@ -42,6 +54,9 @@ export async function findGroup(address: Address, node: number): Promise<Found> 
   const createGroup = async (): Promise<Found> => {
     const identities = await Promise.all(asked);
     if (address.places.moved) throw new Retry("no replica has moved here", { misplaced: true });
+    // An object has only one alarm, so the replica and the unwrapped class would disturb each other.
+    const plain = identities.findIndex(({ isPlain }) => isPlain);
+    if (plain >= 0) throw occupiedError(address.name, plain);
     const founders = identities.map(({ disk }) => disk);
     return { founders, paths: UNMOVED, usesSeeds: identities.every(({ seeds }) => seeds) };
   };

@@ -83,8 +83,8 @@ export abstract class ReplicaObject extends DurableObject implements Methods {
 
   async alarm(info?: { scheduledTime?: number }): Promise<void> {
     const { ctx, open, site } = this[DRIVER];
-    if (site?.erased) return;
-    const facts = site?.store ?? new Facts(ctx.storage.sql);
+    // An erased site has lost its tables.
+    const facts = site && !site.erased ? site.store : new Facts(ctx.storage.sql);
     const alarm = facts.get("alarm");
     if (alarm) return open(new URLSearchParams(alarm.query)).onAlarm();
 

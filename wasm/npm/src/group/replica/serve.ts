@@ -9,6 +9,7 @@ import { UNSENT } from "../common/doubt";
 import {
   GroupError,
   otherKind,
+  RESTART_AFTER_DESTROY,
   Retry,
   SensitiveError,
   toResponse,
@@ -65,19 +66,41 @@ async function createSeed(site: Site, input: string[], acceptNewFormat: boolean)
   return toBase64(seed);
 }
 
+/** Gives the state of a frozen group to its plain object. Returns that object's refusal, if any. */
+async function moveOut(site: Site, [disk, votes]: [string, string[]]) {
+  const { store, code } = site;
+  site.checkStopped(disk);
+  const machine = salvage(store, code, votes);
+  if (!machine.ledger.used) return null;
+
+  const [cluster] = store.get("founders")!;
+  try {
+    await code.effects!.succession.moveOut(site, cluster!, machine.code.save(machine.savesAs));
+    return null;
+  } catch (error) {
+    // After any other error, the plain object may have taken the state.
+    if (error instanceof GroupError) return { code: error.code, message: error.message };
+    throw error;
+  }
+}
+
 /** The requests with which a caller operates one object. Their input and output are JSON. */
 export const OPERATIONS = {
   status: (site: Site, _: null, hint: Paths) => report(site, hint),
   trace: (site: Site, _: null) => site.awake?.recorder.latest ?? site.store.get("trace") ?? [],
   disk: (site: Site, _: null) => site.store.disk,
   /** Describes the storage, with its votes for the slots after the given one. */
-  holdings({ store, chosen }: Site, after: number) {
+  holdings({ store, chosen, code }: Site, after: number) {
     const records = store.records().map(({ bytes }) => bytes);
     const votes = records.filter((bytes) => slotsOf(bytes).some(({ slot }) => slot > after));
     return {
       ...{ disk: store.disk, cluster: store.get("founders")?.[0], chosen },
       ...{ snapshot: store.get("snapshot")?.slot ?? 0, replaced: store.get("replaced") ?? [] },
       votes: toBase64(pack(votes)),
+      // Package 0.14 sends none of these.
+      hasEffects: code.effects !== undefined,
+      isFrozen: store.get("frozen") !== undefined,
+      isDestroyed: store.get("destroyed") === true,
     };
   },
   salvage: (site: Site, votes: string[] | null) => rebuild(site, votes).export(site.locations),
@@ -99,12 +122,14 @@ export const OPERATIONS = {
   },
   refound: (site: Site, [founders, seed, replaced]: [string[], string, string[]]) =>
     site.refound(founders, fromBase64(seed), replaced),
+  moveOut,
   vacate: (site: Site, [disk, paths]: [string, Paths]) => site.vacate(disk, paths),
   async destroy(site: Site, [disk, paths]: [string, Paths]) {
     // A caller that passes a group's ID must not conclude that the group's data is gone.
     if (site.isInService)
       await site.code.effects?.succession.checkOwner(site).catch((error: unknown) => {
-        if (!salvage(site.store, site.code, []).ledger.used) throw error;
+        const hasMovedOut = error instanceof GroupError && error.code === "refused";
+        if (!hasMovedOut && !salvage(site.store, site.code, []).ledger.used) throw error;
       });
     site.destroy(disk, paths);
   },
@@ -125,7 +150,9 @@ export async function serve(request: Request, open: (query: URLSearchParams) => 
     );
 
   const op = query.get("op") ?? pathname.slice(1);
-  const body = await request.text();
+  // A caller cancels its other requests once it has an answer, and the runtime would log that error.
+  const body = await request.text().catch(() => undefined);
+  if (body === undefined) return toResponse(new Retry("the request was canceled"), {});
   let site: Site | undefined;
   let unsent = op === "propose";
   const onSend = () => {
@@ -141,7 +168,7 @@ export async function serve(request: Request, open: (query: URLSearchParams) => 
       throw unsupportedPackage("the caller");
     site = open(query);
     // Only a new instance has the initial state. The caller's retry will create one.
-    if (site.erased && op !== "erase") site.ctx.abort("the group was destroyed");
+    if (site.erased && op !== "erase") site.ctx.abort(RESTART_AFTER_DESTROY);
     site.noteHints(query.getAll("location"));
     if (op === "peer") return await acceptPeer(site, query);
     if (op === "listen") return (await admitListener(site, query)).listen(headers());
@@ -188,16 +215,25 @@ async function answer(
     await succession.erasePlainObject(member, site, JSON.parse(body));
     return "null";
   }
+  if (op === "prepareMoveOut") {
+    const member = await site.wake(hint);
+    await catchUpSound(member, 0);
+    await site.code.effects!.succession.prepareMoveOut(member, site);
+    return "null";
+  }
   if (op === "slotAfterImport")
     return JSON.stringify(site.code.guest ? slotAfterRestore(JSON.parse(body)) : null);
   if (op === "identity") {
-    site.checkInService();
     const { store, places } = site;
+    site.checkInService();
+    const isPlain = store.get("founders") ? undefined : await site.code.effects?.plain.isInUse();
+    site.checkInService();
     return JSON.stringify({
       disk: store.disk,
       founders: store.get("founders"),
       paths: places.paths,
       seeds: store.get("usesSeeds") ? "used" : "understood",
+      isPlain,
     } satisfies Identity);
   }
   if (!Object.hasOwn(OPERATIONS, op))

@@ -3,7 +3,7 @@
 //
 //   empty      has only a disk ID, and joins or creates its group at the first request
 //   member     has the founders and a log; it is awake or asleep
-//   frozen     has stopped for a recovery, and keeps its data until it gets the new cluster's seed
+//   frozen     has stopped for a recovery or a move out, and keeps its data until that has ended
 //   retired    points to the object to which its replica has moved
 //   destroyed  has deleted its data, and keeps the other two from creating the group again
 
@@ -122,7 +122,7 @@ export class Site implements Home {
     if (this.retired) return new Retry("the replica has moved");
     if (this.store.get("frozen"))
       return new Retry(
-        "the replica has stopped for a recovery or an import; call recover or import again with the same arguments",
+        "the replica has stopped for recover, import or moveOut; repeat that call with the same arguments",
       );
     return undefined;
   }
@@ -194,6 +194,11 @@ export class Site implements Home {
 
   checkFrozen(founders: string[]): void {
     this.checkUnchanged(this.store.get("frozen") === founders[this.node]);
+  }
+
+  /** Unlike `checkFrozen`, this allows for a concurrent call that has frozen the replica again. */
+  checkStopped(disk: string): void {
+    this.checkUnchanged(disk === this.store.disk && this.store.get("frozen") !== undefined);
   }
 
   refound(founders: string[], seed: Uint8Array, replaced: string[]): void {
