@@ -96,7 +96,7 @@ func appendRecords(t *testing.T, dir string,
 	require.NoError(t, d.Replay(paxos.Forever))
 	log := d.Log
 	first := log.Status().Durable + 1
-	for i, rec := range records(d.Replica.Prefix(), d.Replica.Promised()) {
+	for i, rec := range records(d.Core.Prefix(), d.Core.Promised()) {
 		rec.LSN = paxos.LSN(first) + paxos.LSN(i)
 		_, err := log.Append(paxos.AppendRecord(nil, &rec))
 		require.NoError(t, err)

@@ -39,9 +39,9 @@
 // the run fails if one is missing. There are no conflicts, leases or compactions, and no TLS.
 //
 // The group values starts new clusters for each row, and sends 400 MB of random values under new
-// keys. Its last row instead overwrites 40 keys, and compacts the history twice a second, so only
-// there does Synod write snapshots. Most of the work is per byte: copying, system calls, page faults
-// and checksums. No single step dominates.
+// keys. Its last row instead overwrites 40 keys, and compacts the history twice a second. The CPU
+// time includes snapshots. Most of the work is per byte: copying, system calls, page faults and
+// checksums. No single step dominates.
 //
 // In the group regions, a relay delays the traffic between the nodes, without loss or a limit on
 // the rate. Each client reaches one follower without delay, and sends 20 requests. The two systems

@@ -24,6 +24,7 @@ func silentLeaderRegressionScripts() []Regression {
 		{Name: "link-falls-silent", nodeCount: 3, script: cutLinkToLeader},
 		{Name: "all-nodes-pause", nodeCount: 3, script: pauseAllNodes},
 		{Name: "lease-in-quick-failover", nodeCount: 3, script: silenceLeaderDuringLease},
+		{Name: "only-voter-outlives-learner", nodeCount: 1, script: outliveLearner},
 	}
 	for i := range scripts {
 		scripts[i].adjustPlan = useQuietMachines
@@ -60,6 +61,23 @@ func silenceLeadersInTurn(s *scriptRunner) {
 				s.sleep(outage + s.Between(0, time.Second))
 			}
 		}
+	}
+}
+
+// outliveLearner kills the only voter some seconds after it has had anyone to send heartbeats to.
+func outliveLearner(s *scriptRunner) {
+	s.addMachine(2, true)
+	s.startMachines(s.machines[2])
+	for i := range 6 {
+		s.require(s.allNodesPassProbe(scriptStepTimeout, s.machines[2]), "catch-up", "the learner does not serve")
+		s.sleep(2 * time.Second)
+		if i%2 == 0 {
+			s.isolate(s.machines[2], 8*time.Second)
+		}
+		s.crash(s.runningProcess(2), 12*time.Second)
+		s.sleep(time.Duration(5+i/2) * time.Second)
+		s.crash(s.runningProcess(1), 4*time.Second)
+		s.sleep(8 * time.Second)
 	}
 }
 

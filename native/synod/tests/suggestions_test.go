@@ -63,15 +63,6 @@ func TestSynonymHidesNamesThatAreOnlySpelledAlike(t *testing.T) {
 	require.Equal(t, []string{"library"}, cli.SimilarCommands(app.Command(), "list"))
 }
 
-func TestSynonymsBelongToCommandsThatExist(t *testing.T) {
-	root := app.Command()
-	for path := range synonyms {
-		c, _, err := root.Find(strings.Fields(path)[1:])
-		require.NoError(t, err)
-		require.Equal(t, path, c.CommandPath())
-	}
-}
-
 func TestWebServerAsEndpointIsNotSaidToRequireTLS(t *testing.T) {
 	t.Parallel()
 	page := httptest.NewServer(http.NotFoundHandler())

@@ -161,7 +161,9 @@ func (p *process) latestEnd() Time {
 	case p.endsIdle:
 		return p.last + events.TimeOf(events.MarkInterval) + markLateness
 	case p.lastSend == nil || p.last-p.lastSend.At > p.patience/2:
-		return forever // a node without peers, or without a replica, sends no heartbeats
+		return forever // a node without peers, or without a core, sends no heartbeats
+	case p.last-p.lastHeard > p.patience/2:
+		return forever // a leader stops sending them to a learner that has fallen silent
 	}
 	return p.last
 }

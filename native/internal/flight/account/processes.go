@@ -57,6 +57,7 @@ type process struct {
 	firstSend Time // or its last event, if it has sent nothing
 	last      Time // of its last event
 	lastSend  *events.Event
+	lastHeard Time // of the last message that it has received
 	patience  Time
 	beats     bool // it has sent enough heartbeats that their absence means something
 	endsIdle  bool // its last line is a mark, so it may have run for another minute
@@ -123,6 +124,9 @@ func (n *node) readProcess(all []events.Event) *process {
 		if e.Kind == trace.Send {
 			p.firstSend = cmp.Or(p.firstSend, e.At)
 			p.lastSend = e
+		}
+		if e.Kind == trace.Deliver {
+			p.lastHeard = e.At
 		}
 		if note := n.Note(e); e.Kind == trace.Note && strings.HasPrefix(note, events.Stops) {
 			p.ending = stopped
