@@ -162,8 +162,8 @@ func (p *process) latestEnd() Time {
 		return p.last + events.TimeOf(events.MarkInterval) + markLateness
 	case p.lastSend == nil || p.last-p.lastSend.At > p.patience/2:
 		return forever // a node without peers, or without a core, sends no heartbeats
-	case p.last-p.lastHeard > p.patience/2:
-		return forever // a leader stops sending them to a learner that has fallen silent
+	case p.hearsNobodyAt(p.last):
+		return forever
 	}
 	return p.last
 }

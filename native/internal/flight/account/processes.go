@@ -125,9 +125,6 @@ func (n *node) readProcess(all []events.Event) *process {
 			p.firstSend = cmp.Or(p.firstSend, e.At)
 			p.lastSend = e
 		}
-		if e.Kind == trace.Deliver {
-			p.lastHeard = e.At
-		}
 		if note := n.Note(e); e.Kind == trace.Note && strings.HasPrefix(note, events.Stops) {
 			p.ending = stopped
 			p.stopError = strings.TrimPrefix(note[len(events.Stops):], ": ")
@@ -207,11 +204,15 @@ func (n *node) findGaps(p *process) {
 				n.covered = append(n.covered, span{coveredFrom, gap.from + 1})
 				coveredFrom = gap.to
 			}
+		case p.hearsNobodyAt(gap.from):
 		case p.beats && p.firstSend <= gap.from && p.beatsDuring(span{e.At, e.At + events.Millisecond}):
 			// Its heartbeat was overdue. A node that merely had nobody to talk to keeps its rhythm.
 			n.pauses = append(n.pauses, gap)
 		}
 
+		if e.Kind == trace.Deliver {
+			p.lastHeard = e.At
+		}
 		previous = e
 		isAfterMark = false
 	}
@@ -219,6 +220,10 @@ func (n *node) findGaps(p *process) {
 	n.watched = append(n.watched, span{watchedFrom, previous.At + 1})
 	n.covered = append(n.covered, span{coveredFrom, p.last + 1})
 }
+
+// hearsNobodyAt reports whether a process may have had no reason for heartbeats at a time, which must
+// not be before lastHeard. A leader stops sending them to a learner that has fallen silent.
+func (p *process) hearsNobodyAt(at Time) bool { return at-p.lastHeard > p.patience/2 }
 
 func (n *node) noteSampling(s span) {
 	if last := len(n.sampled) - 1; last >= 0 && n.sampled[last].to == s.from {

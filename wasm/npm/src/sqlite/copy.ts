@@ -141,7 +141,7 @@ export class Copy {
     } catch (cause) {
       throw new Error(
         `the full-text table ${name} does not match its content table, so it cannot be copied; ` +
-          "drop it in the group, and fill it again in the plain object",
+          "run its command 'rebuild' in the group, or drop it there and fill it again in the plain object",
         { cause },
       );
     }
