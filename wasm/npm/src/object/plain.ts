@@ -105,7 +105,8 @@ export class PlainPast implements hooks.PlainPast {
   private async serve(survey: Survey, op: PlainOp, asker: string, state?: Returned) {
     if (op === "backup") return this.backUp(survey);
     if (op === "receive") return this.receive(survey, asker, state!);
-    return JSON.stringify(await act(survey, op, asker, findBuild(this.env)));
+    const contents = await act(survey, op, asker, findBuild(this.env));
+    return JSON.stringify({ ...contents, hasSchema: Boolean(this.sqlite) && survey.hasSchema });
   }
 
   private backUp(survey: Survey): string {

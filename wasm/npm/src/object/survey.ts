@@ -96,6 +96,10 @@ export class Survey {
     };
   }
 
+  get hasSchema(): boolean {
+    return this.tables.some(holdsData);
+  }
+
   /** Whether the class has had data in this object, rather than in the other one of its group. */
   get wasSource(): boolean {
     return this.facts?.get("successor")?.wasSource === true || this.movedOut !== undefined;

@@ -144,6 +144,15 @@ async function compareExport(objects: Objects, seed: string): Promise<Report> {
 
 /** Moves unusual tables into a group, and from there into another plain object. */
 async function compareMoves(objects: Objects): Promise<Report> {
+  for (const name of ["imported", "started"])
+    await objects.getByName(name).runPlain([["exec", "raw", "CREATE TABLE empty (a)"]]);
+  await stub<Subject>(objects, "started", OPTIONS).run([]);
+  for (const name of ["imported", "imported", "started"])
+    await group(objects, name, OPTIONS).importPlainObject();
+  const empty = new Comparison(objects, "imported", "imported");
+  await empty.compare([["exec", "raw", "SELECT * FROM empty"]]);
+  if (empty.report.difference) return empty.report;
+
   await objects.getByName("source").runPlain(UNUSUAL_TABLES);
   const client = group(objects, "source", OPTIONS);
   await client.importPlainObject();

@@ -145,7 +145,9 @@ class Call<T> {
     // loses nothing, because the call either has its answer or promises no outcome. The request
     // may still arrive, so a proposal stays in doubt, and its ID keeps it from running twice.
     // Without a reason, the runtime would make an exception, which takes a tenth of a call's time.
-    this.requests.abort("the call has ended");
+    this.requests.abort(
+      "synod: a request was canceled because its call has ended, which is harmless",
+    );
     for (const timer of this.timers) clearTimeout(timer);
   }
 }

@@ -7,7 +7,7 @@ import { bodyOf, GroupError, Retry } from "../common/errors";
 import { type Outcome, type Parcel, resultOf, wrap } from "../common/outcome";
 import { toBytes } from "../common/parts";
 import { Places, UNMOVED } from "../common/places";
-import { exportPlainObject, PlainObject } from "../common/plain";
+import { exportPlainObject, type PlainBackup, PlainObject } from "../common/plain";
 import { SMALL_OUTCOME } from "../machine/memory";
 import { isSpilled } from "../machine/spill";
 import type { Proposal } from "../replica/admission";
@@ -155,7 +155,7 @@ export class Caller {
     return this.callAny((node, signal) => this.ask(node, signal, "export", ""), this.timeoutMs);
   }
 
-  exportPlainObject(): Promise<string | undefined> {
+  exportPlainObject(): Promise<PlainBackup | undefined> {
     return this.callPlainObjects(exportPlainObject);
   }
 

@@ -128,9 +128,10 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
     async importPlainObject() {
       const backup = await caller().exportPlainObject();
       if (backup === undefined) return;
-      await importBackup(caller(), readBackup(backup)).catch((error: Error) => {
+      await importBackup(caller(), readBackup(backup.text)).catch((error: Error) => {
         // A script may run twice, and concurrent requests may each import before their call.
         if (error.message === ALREADY_IMPORTED) return;
+        if (error.message === ALREADY_USED && backup.isOptional) return;
         // The usual advice names an option that this operation lacks.
         throw error.message === ALREADY_USED ? new GroupError("refused", ALREADY_MOVED) : error;
       });

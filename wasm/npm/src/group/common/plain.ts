@@ -35,7 +35,10 @@ export type Step =
 
 export interface Contents {
   hasKeys: boolean;
+  /** Whether any table of the class has a row. */
   hasTables: boolean;
+  /** Whether the class has tables that an import could copy, even if they are empty. */
+  hasSchema?: boolean;
   alarm: number | null;
   /** An object has both a name and an ID, but only one of them can lead to its group. */
   owner?: string | undefined;
@@ -152,14 +155,25 @@ export class PlainObject {
   }
 }
 
+export interface PlainBackup {
+  text: string;
+  /** The object has only empty tables, so its group may have started without an import. */
+  isOptional: boolean;
+}
+
 /** Returns a backup of the plain object that has the group's name or ID, unless it is empty. */
-export async function exportPlainObject(objects: PlainObject[]): Promise<string | undefined> {
+export async function exportPlainObject(
+  objects: PlainObject[],
+): Promise<PlainBackup | undefined> {
   const contents = await Promise.all(objects.map((object) => object.describe("contents")));
   // A group that has moved out without any data needs an import too, before it takes calls again.
   const filled = objects.filter((_, i) => !isEmpty(contents[i]!) || contents[i]!.isMovedOut);
-  if (filled.length < 2) return filled[0]?.ask("backup");
-  throw new GroupError(
-    "refused",
-    "both the object with this ID and the object with this name have data; choose one, and import its keys with toBackup",
-  );
+  if (filled.length > 1)
+    throw new GroupError(
+      "refused",
+      "both the object with this ID and the object with this name have data; choose one, and import its keys with toBackup",
+    );
+
+  const source = filled[0] ?? objects.find((_, i) => contents[i]!.hasSchema);
+  return source && { text: await source.ask("backup"), isOptional: !filled.length };
 }

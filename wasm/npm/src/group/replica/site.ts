@@ -117,7 +117,7 @@ export class Site implements Home {
     if (this.erased || this.store.get("destroyed"))
       return new GroupError(
         "destroyed",
-        "the group is being destroyed; call destroy() to finish",
+        "the group is being destroyed or moved out; if that call of destroy() or moveOut() was interrupted, repeat it",
       );
     if (this.retired) return new Retry("the replica has moved");
     if (this.store.get("frozen"))
