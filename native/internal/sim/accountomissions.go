@@ -57,6 +57,11 @@ func (v *accountView) tellsOfReplacement(id paxos.NodeID, at time.Duration) bool
 func (v *accountView) isReplacedEarly(old, next *reign) bool {
 	const minSilence = 150 * time.Millisecond
 	at := next.campaignedAt
+	// Two nodes have campaigned at about the same time, so the silence was not that of a leader.
+	if old.from > at-minSilence {
+		return false
+	}
+
 	watch := interval{at - v.world.Plan.Election*3/4, at}
 	return old.to >= at && old.life != next.life && next.life.heardDuring(old.life.id, watch) &&
 		!v.heard(0, old.life.id, interval{at - minSilence, at}) && next.from-at < v.slack &&
