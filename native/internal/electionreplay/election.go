@@ -109,7 +109,7 @@ const (
 	Follower  Role = "follower"
 	Stopped   Role = "stopped"
 	Silent    Role = "silent"
-	Unknown   Role = "unknown" // the node has recorded nothing during the election
+	Unknown   Role = "unknown" // the recordings do not show the node's part in the election
 )
 
 // A Message is a recorded message between two nodes, which it refers to by name.

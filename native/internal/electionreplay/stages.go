@@ -75,9 +75,22 @@ func (d *director) add(s Stage) {
 		d.nodes[d.old] = Node{Name: d.Nodes[d.old], Role: Unknown, Status: "not recorded"}
 	}
 
+	// A ballot can take longer than the silence that has caused it.
+	if d.old != trace.NoNode && d.nodes[d.old].Role == Silent && d.winnerHearsOldLeaderBy(at) {
+		d.set(d.old, Unknown, "heard again")
+	}
+
 	s.Nodes = slices.Clone(d.nodes)
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return compareNames(a.Name, b.Name) })
 	d.stages = append(d.stages, s)
+}
+
+// winnerHearsOldLeaderBy looks at the time since the first ballot. A frozen node stays silent.
+func (d *director) winnerHearsOldLeaderBy(at int64) bool {
+	isHeard := func(x *trace.Record) bool {
+		return x.Kind == trace.Deliver && x.From == d.old && x.Node == d.winner
+	}
+	return !d.isAbsent(d.old, at) && d.first(d.began, d.after(at), isHeard) != none
 }
 
 func (d *director) skip(name, sentence, detail string) {

@@ -234,6 +234,25 @@ func TestBriefSilenceOfTheLeaderExplainsItsReplacement(t *testing.T) {
 	require.Contains(t, r.Stages[1].Detail, "silent for 163 ms")
 }
 
+func TestSilentLeaderIsHeardAgainDuringALongBallot(t *testing.T) {
+	s := ledByNode3()
+	s.note(3, "runs", "")
+	s.wait(170 * time.Millisecond)
+	s.suspect(1, 3, "163ms")
+	s.suspect(2, 3, "164ms")
+	b := ballot(2, 1)
+	s.event(trace.Promise, 1, b)
+	s.pass("prepare", 1, 2, b)
+	s.wait(3 * time.Second)
+	s.pass("fetch", 3, 1, trace.NoNumber)
+	s.pass("promise", 2, 1, b)
+	s.event(trace.Lead, 1, b)
+
+	stages := s.only(t).Replay.Stages
+	require.Equal(t, Silent, stages[0].Nodes[2].Role)
+	require.Equal(t, "heard again", stages[len(stages)-1].Nodes[2].Status)
+}
+
 func TestEarlierLoneSuspicionIsNotPartOfAnElection(t *testing.T) {
 	s := ledByNode3()
 	s.suspect(2, 3, "")

@@ -77,10 +77,19 @@ func TestSolutionPassesHoweverItIsWritten(t *testing.T) {
 }
 
 func TestStudentsSelectorMatchesAMessageWithSeveralEntries(t *testing.T) {
-	const start = "protocol multi-paxos batch=5ms\nservers S1..S3\nclients C1 C2\nS1 leads\nrun 50ms\n" +
-		"C1 sends a to S1\nC2 sends b to S1\n"
-	const goal = "expect S1 is down\n"
-	result := checkAnswer(t, start+goal, start+"crash S1 before sending accept(b)\nrun 30ms\n"+goal)
+	const start = `protocol multi-paxos batch=5ms
+servers S1..S3
+clients C1 C2
+schedule by-hand
+S1 leads
+run 50ms
+C1 sends a to S1
+C2 sends b to S1
+deliver all request
+run 5ms
+`
+	const goal = "expect S2 accepted a\n"
+	result := checkAnswer(t, start+goal, start+"deliver accept(b) S1 -> S2\nrun 5ms\n"+goal)
 	require.True(t, result.Passed, result.Reason)
 }
 

@@ -63,6 +63,11 @@ func (v *accountView) isReplacedEarly(old, next *reign) bool {
 	}
 
 	watch := interval{at - v.world.Plan.Election*3/4, at}
+	// A refused connection starts an election too, and the account then tells of a lost contact.
+	if slices.ContainsFunc(v.world.links[old.life.id][next.life.id].refusals, watch.overlaps) {
+		return false
+	}
+
 	return old.to >= at && old.life != next.life && next.life.heardDuring(old.life.id, watch) &&
 		!v.heard(0, old.life.id, interval{at - minSilence, at}) && next.from-at < v.slack &&
 		all(v.lives, func(l *processLife) bool {

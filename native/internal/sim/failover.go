@@ -176,7 +176,9 @@ func (w *World) refuseLinks(p *Process, lasts time.Duration) {
 func (w *World) rejectConnections(a, b paxos.NodeID, lasts time.Duration) {
 	for _, ends := range [...][2]paxos.NodeID{{a, b}, {b, a}} {
 		w.cutLink(ends[0], ends[1], lasts)
-		w.links[ends[0]][ends[1]].refusesUntil = w.now + lasts
+		link := &w.links[ends[0]][ends[1]]
+		link.refusesUntil = w.now + lasts
+		link.refusals = append(link.refusals, interval{w.now, link.refusesUntil})
 		if p := w.runningProcess(ends[0]); p != nil {
 			if s := p.network.inboundSessions[ends[1]]; s != nil {
 				s.disconnectAfter(0, func() bool { return true })
