@@ -192,8 +192,8 @@ export interface GroupClient<Command = unknown, Query = unknown> extends Group<C
   erasePlainObject(options?: { force?: boolean }): Promise<void>;
   /**
    * Stops the group, replaces that plain object's keys, tables and alarm with the group's, and destroys
-   * the group. Call it before you unwrap a class. If it is interrupted, call it again. It changes no
-   * plain object if the group has no state.
+   * the group. Call it before you unwrap a class. If it is interrupted, call it again. It leaves the
+   * plain object's data alone if the group has no state.
    */
   moveOut(): Promise<void>;
   /** Deletes the storage of all the group's objects. A later call creates an empty group. */

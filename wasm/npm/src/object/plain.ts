@@ -50,7 +50,7 @@ async function act(survey: Survey, op: Step, asker: string, build: string): Prom
       return isForeign ? contents : handOver();
     case "claim":
       // The object has the only copy of another group's data.
-      if (movedOut?.build) return { ...contents, hasChanged: true };
+      if (movedOut?.cluster && movedOut.build) return { ...contents, hasChanged: true };
       // Package 0.14 let a name and its ID have a group each, and both must keep working.
       return isFree ? handOver() : { ...contents, hasChanged: isOwn && survey.hasChanged };
     case "compare":
@@ -59,6 +59,10 @@ async function act(survey: Survey, op: Step, asker: string, build: string): Prom
     case "erase":
       await survey.erase(asker);
       return { hasKeys: false, hasTables: false, alarm: null, owner: asker };
+    case "close":
+      if (isOwn) await survey.release();
+      survey.close(build);
+      return contents;
     case "release":
       if (isOwn) await survey.release();
       return contents;

@@ -221,6 +221,11 @@ export class Survey {
     else storage.transactionSync(replaceRest);
   }
 
+  close(build: string): void {
+    const facts = new Facts(this.storage.sql);
+    facts.set("movedOut", { cluster: facts.get("movedOut")?.cluster ?? "", build });
+  }
+
   async release(): Promise<void> {
     const { facts, tables } = this;
     facts?.delete("successor");

@@ -45,13 +45,24 @@ scenario("a group moves out with its keys and its alarm, and in again", STORE, a
   assert.equal(await client(p).total(), 9);
 });
 
-scenario("an empty group takes no calls after it has moved out", STORE, async (rig, p) => {
-  await client(p).total();
-  await rig.group.moveOut();
-  await assert.rejects(client(p).add(), MOVED_OUT);
-  await rig.group.importPlainObject();
-  assert.equal(await client(p).add(), 1);
-});
+const EMPTY_GROUPS: Record<string, (rig: Rig) => Promise<unknown>> = {
+  "was never used": async () => undefined,
+  "has only been examined": (rig) => rig.group.status(),
+  "has only been read": (rig) => client(rig.platform).total(),
+};
+
+for (const [past, use] of Object.entries(EMPTY_GROUPS))
+  scenario(
+    `a group that ${past} takes no calls after it has moved out`,
+    STORE,
+    async (rig, p) => {
+      await use(rig);
+      await rig.group.moveOut();
+      await assert.rejects(client(p).add(), MOVED_OUT);
+      await rig.group.importPlainObject();
+      assert.equal(await client(p).add(), 1);
+    },
+  );
 
 scenario("a later deploy begins a new move in", STORE, async (rig, p) => {
   await client(p).add();
@@ -63,7 +74,7 @@ scenario("a later deploy begins a new move in", STORE, async (rig, p) => {
 scenario("moving out leaves an object alone that was never imported", STORE, async (rig, p) => {
   p.object("g").keys.set("total", 7);
   await rig.group.moveOut();
-  await assert.rejects(client(p).add(), { code: "setup" });
+  await assert.rejects(client(p).add(), MOVED_OUT);
   await rig.group.moveOut();
   assert.deepEqual([...p.object("g").keys], [["total", 7]]);
   assertIsGone(rig);

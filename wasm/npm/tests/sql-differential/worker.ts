@@ -163,6 +163,8 @@ async function compareMoves(objects: Objects): Promise<Report> {
   await into.compare([...UNUSUAL_QUERIES, ...CONTENTLESS_QUERIES]);
   if (into.report.difference) return into.report;
 
+  // Some of those queries have written to the plain object.
+  await client.erasePlainObject({ force: true });
   const source = stub<Subject>(objects, "source", OPTIONS);
   await source.run([["exec", "raw", "DROP TABLE contentless"]]);
   await copyGroup(objects, "source", "target");

@@ -7,7 +7,7 @@ import { bodyOf, GroupError, Retry } from "../common/errors";
 import { type Outcome, type Parcel, resultOf, wrap } from "../common/outcome";
 import { toBytes } from "../common/parts";
 import { Places, UNMOVED } from "../common/places";
-import { exportPlainObject, type PlainBackup, PlainObject } from "../common/plain";
+import { closeName, exportPlainObject, type PlainBackup, PlainObject } from "../common/plain";
 import { SMALL_OUTCOME } from "../machine/memory";
 import { isSpilled } from "../machine/spill";
 import type { Proposal } from "../replica/admission";
@@ -164,6 +164,10 @@ export class Caller {
     return this.callPlainObjects(async (objects) => {
       for (const object of objects) object.checkOwner(await object.describe("contents"));
     });
+  }
+
+  closeName(): Promise<void> {
+    return this.callPlainObjects(closeName);
   }
 
   async prepareMoveOut(): Promise<void> {

@@ -70,5 +70,6 @@ export async function moveOut(caller: Caller): Promise<void> {
   for (const { node, disk, isDestroyed } of replicas)
     if (!isDestroyed) await caller.operate(node, "freeze", [disk, crypto.randomUUID()]);
   await handBack(caller, await describeReplicas(caller));
+  await caller.closeName();
   await destroy(caller);
 }

@@ -30,6 +30,8 @@ export type Step =
   | "erase"
   /** Notes that an import has taken the object's present alarm, or has given it up. */
   | "imported"
+  /** Notes that the group has moved out, even if it had no state. */
+  | "close"
   /** Forgets the owner, which has been destroyed. */
   | "release";
 
@@ -143,7 +145,7 @@ export class PlainObject {
 
   /** An object with package 0.14 can describe its data, but records no owner. */
   private async askPreviousPackage(op: PlainOp): Promise<Response | undefined> {
-    if (["imported", "erase", "release", "receive"].includes(op)) return undefined;
+    if (["imported", "erase", "release", "receive", "close"].includes(op)) return undefined;
     const stub = this.stub();
     // Reading a method runs nothing, and fails unless the class is wrapped.
     (await stub.proposeAt)[Symbol.dispose]?.();
@@ -153,6 +155,13 @@ export class PlainObject {
   private stub(): PlainStub {
     return this.namespace.get(this.id, {}) as PlainStub;
   }
+}
+
+/** Makes calls to a group fail until the next deploy, because the unwrapped class would miss their writes. */
+export async function closeName(objects: PlainObject[]): Promise<void> {
+  const contents = await Promise.all(objects.map((object) => object.describe("contents")));
+  const source = objects.find((_, i) => contents[i]!.wasSource || !isEmpty(contents[i]!));
+  await (source ?? objects[0]!).describe("close");
 }
 
 export interface PlainBackup {

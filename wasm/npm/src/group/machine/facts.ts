@@ -72,7 +72,7 @@ interface Values {
 
   /** The group that has taken the object's place, and the alarm and the data at that time. */
   successor: { owner: string; alarm: number | null; fingerprint: string; wasSource: boolean };
-  /** The group that has handed its state back, and the Worker version until a new import begins. */
+  /** The group that has handed its state back, or "", and the Worker version until a new import begins. */
   movedOut: { cluster: string; build?: string };
   hasHeldReplica: true;
   /** An alarm of the unwrapped class that has come due, and the time at which it will ring again. */

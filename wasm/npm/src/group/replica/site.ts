@@ -285,6 +285,9 @@ export class Site implements Home {
 
   private checkUnchanged(unchanged: boolean): void {
     if (!unchanged)
-      throw new GroupError("refused", `another operation has changed replica ${this.node}`);
+      throw new GroupError(
+        "refused",
+        `another operation has changed replica ${this.node}; repeat this one when that has ended`,
+      );
   }
 }
