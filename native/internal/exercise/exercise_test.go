@@ -88,8 +88,8 @@ C2 sends b to S1
 deliver all request
 run 5ms
 `
-	const goal = "expect S2 accepted a\n"
-	result := checkAnswer(t, start+goal, start+"deliver accept(b) S1 -> S2\nrun 5ms\n"+goal)
+	const goal = "expect S2 received accept\n"
+	result := checkAnswer(t, start+goal, start+"deliver accept(b) S1 -> S2\n"+goal)
 	require.True(t, result.Passed, result.Reason)
 }
 
