@@ -104,7 +104,12 @@ func (r *Run) stateValueEqualsUnquoted(c sim.Cell, row int, name, text string) b
 		return true
 	}
 	if c == trace.Empty {
-		return text == r.emptyStateVarSymbol(row, name) || isNilLiteral(text) || text == "nothing"
+		if text == r.emptyStateVarSymbol(row, name) || isNilLiteral(text) || text == "nothing" {
+			return true
+		}
+		// A word such as null means no value, unless the run has a value of that name.
+		_, isValue := r.Log.Names.Find(text)
+		return !isValue && syntax.IsNoValue(text)
 	}
 	if v, ok := c.Value(); ok {
 		return r.isNameOfValue(text, v) ||
