@@ -85,7 +85,8 @@ func (d *director) add(s Stage) {
 	d.stages = append(d.stages, s)
 }
 
-// winnerHearsOldLeaderBy looks at the time since the first ballot. A frozen node stays silent.
+// winnerHearsOldLeaderBy reports whether the old leader is running at the given time, and the winner
+// has received a message from it since the first ballot.
 func (d *director) winnerHearsOldLeaderBy(at int64) bool {
 	isHeard := func(x *trace.Record) bool {
 		return x.Kind == trace.Deliver && x.From == d.old && x.Node == d.winner

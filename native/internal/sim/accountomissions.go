@@ -63,7 +63,7 @@ func (v *accountView) isReplacedEarly(old, next *reign) bool {
 	}
 
 	watch := interval{at - v.world.Plan.Election*3/4, at}
-	// A refused connection starts an election too, and the account then tells of a lost contact.
+	// A refused connection starts an election too, and the account then reports a loss of contact.
 	if slices.ContainsFunc(v.world.links[old.life.id][next.life.id].refusals, watch.overlaps) {
 		return false
 	}

@@ -205,6 +205,7 @@ func (n *node) findGaps(p *process) {
 				coveredFrom = gap.to
 			}
 		case p.hearsNobodyAt(gap.from):
+			// No heartbeat may have been due, so the gap is no evidence of a pause.
 		case p.beats && p.firstSend <= gap.from && p.beatsDuring(span{e.At, e.At + events.Millisecond}):
 			// Its heartbeat was overdue. A node that merely had nobody to talk to keeps its rhythm.
 			n.pauses = append(n.pauses, gap)
